@@ -1,4 +1,5 @@
-# Three nodes. Build the image and create the Secret "cluster" first: see docs/deployment.md.
+# Three nodes. Build the image and create the Secret "cluster" first: see docs/operations/deployment.md.
+# kustomization.yaml adds TLS and users.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,6 +21,22 @@ spec:
   ports:
     - {name: resp, port: 7379}
     - {name: http, port: 8379}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: cluster
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: cluster}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 4053}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: cluster}
+    # These ports ask for credentials. To narrow them too, add `from` with your applications, Prometheus and these pods.
+    - ports: [{port: 7379}, {port: 8379}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -46,7 +63,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: cluster}
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 70
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -56,6 +73,13 @@ spec:
         fsGroup: 1654
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # With three zones, write DoNotSchedule. That starts no pod on a machine without a zone.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: cluster}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -66,7 +90,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: cluster}
       containers:
         - name: node
-          image: localhost/cluster:0.1.0
+          image: localhost/cluster:0.3.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -74,6 +98,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: DOMAIN
               value: cluster-nodes.$(NAMESPACE).svc.cluster.local
+            - name: SCHEME
+              value: akka.tcp
             # For `kubectl exec cluster-0 -- cluster status`.
             - name: CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: cluster, key: secret}}
@@ -88,13 +114,17 @@ spec:
             - -Dcluster.resp.announce-host=$(POD).$(DOMAIN)
             - -Dakka.remote.dot-netty.tcp.hostname=$(POD).$(DOMAIN)
             - >-
-              -Dakka.cluster.seed-nodes=["akka.tcp://cluster@cluster-0.$(DOMAIN):4053",
-              "akka.tcp://cluster@cluster-1.$(DOMAIN):4053",
-              "akka.tcp://cluster@cluster-2.$(DOMAIN):4053"]
+              -Dakka.cluster.seed-nodes=["$(SCHEME)://cluster@cluster-0.$(DOMAIN):4053",
+              "$(SCHEME)://cluster@cluster-1.$(DOMAIN):4053",
+              "$(SCHEME)://cluster@cluster-2.$(DOMAIN):4053"]
           ports:
             - {name: resp, containerPort: 7379}
             - {name: http, containerPort: 8379}
             - {name: remoting, containerPort: 4053}
+          # SIGTERM closes the client port at once, and the Service takes a moment to drop the pod.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "10"]}
           # Only readiness depends on other nodes: a restart does not bring a majority back.
           startupProbe:
             httpGet: {path: /health/live, port: http}
@@ -104,8 +134,9 @@ spec:
             httpGet: {path: /health/live, port: http}
             timeoutSeconds: 5
             failureThreshold: 6
+          # It holds a rolling restart until the replicas have caught up, and ignores trouble that all pods share.
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/serving, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
           resources:

@@ -44,6 +44,8 @@ public sealed class NodeContext
     /// </summary>
     public required Func<TopologyContent, NodeShards> OpenShards { get; init; }
 
+    internal SharedConfigEdit? EditSharedConfig { get; init; }
+
     internal NodeAddresses Addresses { get; } = new();
 
     /// <summary>Where messages for that node go.</summary>
@@ -54,7 +56,7 @@ public sealed class NodeContext
         string.Concat(Contact.Self.Remote.AsSpan(0, Contact.Self.Remote.IndexOf(':') + 1), remote.AsSpan(remote.IndexOf(':') + 1));
 
     /// <summary>The status of the peer links, for monitoring.</summary>
-    public LinkDirectory Links { get; } = new();
+    public LinkDirectory Links { get; init; } = new();
 
     /// <summary>Null until the first topology of this process is known and its shards are open.</summary>
     public NodeShards? Shards { get => _shards; internal set => _shards = value; }
@@ -94,8 +96,8 @@ public sealed class NodeContext
 
     internal void ShardStarted(int shard, IActorRef actor) => _shardActors[shard] = actor;
 
-    /// <summary>The current ActorSystem's slot watcher; null before it starts, or without a journal.</summary>
-    public IActorRef? SlotWatcher { get; internal set; }
+    /// <summary>The current ActorSystem's slot manager; null before it starts.</summary>
+    public IActorRef? SlotManager { get; internal set; }
 
     public bool LeadsMeta => _shards?.Directory[ShardId.Meta].Leadership.Leader == Contact.Self.Id;
 }

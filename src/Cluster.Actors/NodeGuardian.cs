@@ -7,6 +7,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Storage;
 
 namespace Cluster.Actors;
 
@@ -103,7 +104,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         // Recovery reads the log from disk: off the dispatcher.
         var node = _node;
         var content = message.Content;
-        Task.Factory.StartNew(() => new ShardsOpened(content, node.OpenShards(content)), TaskCreationOptions.LongRunning).PipeTo(Self);
+        WorkerPool.Shared.RunAsync(() => new ShardsOpened(content, node.OpenShards(content))).PipeTo(Self);
     }
 
     private void OnShardsOpened(ShardsOpened message)
@@ -132,18 +133,21 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
             PeerGate.Name);
         _node.MetaShard = StartShard(ShardId.Meta, content, shards);
         for (int shard = 0; shard < content.ShardCount; shard++) StartShard(shard, content, shards);
-        StartSlotWatcher(shards);
+        StartSlotManager(content, shards);
         _topology = Context.ActorOf(TopologyActor.Props(_node, content, _peers, gate, _contact), TopologyActor.Name);
         if (shards.Archive is { } archive) Context.ActorOf(ArchiveSchedulerActor.Props(_node, shards, archive), ArchiveSchedulerActor.Name);
         _node.Host.Started(content);
     }
 
-    /// <summary>The slot manager needs a journal.</summary>
-    private void StartSlotWatcher(NodeShards shards)
+    private void StartSlotManager(TopologyContent first, NodeShards shards)
     {
-        if (Context.System.Settings.Config.GetString(SlotManager.JournalPlugin + ".folder", "").Length == 0) return;
-        _node.SlotWatcher =
-            Context.ActorOf(SlotWatcher.Props(_node.Contact.Self.Id, shards.Directory, shards.SlotPolicies, _node.Clocks.Hybrid.TimeOfDay));
+        var services = new SlotServices(shards.Directory, shards.SlotPolicies, _node.ShardActor)
+        {
+            Topology = () => _node.Topology?.Content ?? first,
+            Time = _node.Time,
+            TimeOfDay = _node.Clocks.Hybrid.TimeOfDay,
+        };
+        _node.SlotManager = Context.ActorOf(SlotManager.Props(services), SlotManager.Name);
     }
 
     private IActorRef StartShard(int shard, TopologyContent content, NodeShards shards)

@@ -91,6 +91,6 @@ public sealed partial class Bucket
     {
         Volatile.Write(ref _writesSinceSync, 0);
         _pager.Sync();
-        return _sender?.SendAsync() ?? Task.FromResult(ReplicationResult.Ok);
+        return _sender?.FlushAsync() ?? Task.FromResult(ReplicationResult.Ok);
     }
 }

@@ -77,7 +77,7 @@ public sealed partial class Bucket
             var pages = _pager.Begin();
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Counters.LastChange;
-            var writer = new DocumentWriter(pages, catalog, _options.ChangeBytes, _options.Time.GetUtcNow(), cancellation);
+            var writer = new DocumentWriter(pages, catalog, _options, cancellation);
             return new BucketTransaction(this, pages, writer);
         }
         catch

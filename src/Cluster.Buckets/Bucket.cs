@@ -4,7 +4,7 @@ using Cluster.Storage.Files;
 namespace Cluster.Buckets;
 
 /// <summary>
-/// A file of BSON documents with indexes (docs/buckets.md). Thread-safe: writers take turns, and each read sees one committed state.
+/// A file of BSON documents with indexes (docs/buckets/README.md). Thread-safe: writers take turns, and each read sees one committed state.
 /// </summary>
 public sealed partial class Bucket : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed partial class Bucket : IDisposable
         var files = options.Files ?? new PosixFileLayer();
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray());
-        (_options, Types) = (options, new TypedDocuments(options.Json));
+        (_options, Types) = (options, new TypedDocuments(options.Json, options.NativeValues));
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
     }
 

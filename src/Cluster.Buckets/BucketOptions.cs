@@ -41,6 +41,13 @@ public sealed record BucketOptions
     /// <summary>For typed documents. The default is <see cref="JsonSerializerOptions.Web"/>, with camelCase names.</summary>
     public JsonSerializerOptions? Json { get; init; }
 
+    /// <summary>
+    /// Stores the values of typed documents as a BsonDocument has them, so that filters match: byte[] as binary data, Guid as a UUID and
+    /// a DateTime without a kind as local time. A TimeSpan becomes its ticks, which sort. By default, all but dates are strings.
+    /// A member with [BsonElement] is stored under that name.
+    /// </summary>
+    public bool NativeValues { get; init; }
+
     /// <summary>Signs batches with HMAC-SHA256, and rejects batches without that signature. At least 16 bytes.</summary>
     public byte[]? ReplicationKey { get; init; }
 
@@ -51,6 +58,9 @@ public sealed record BucketOptions
     public bool DeltaBatches { get; init; }
 
     internal IFileLayer? Files { get; init; }
+
+    /// <summary>A cluster stays with the first version while it may have nodes that read no other.</summary>
+    internal Func<KeyVersion> NewIndexes { get; init; } = () => KeyVersion.Second;
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -12,7 +12,11 @@ public sealed record BucketQuery
 
     public BucketQuery(string filter) => Filter = JsonInput.ParseDocument(filter);
 
-    public BsonDocument Filter { get; init => field = value ?? throw new ArgumentNullException(nameof(Filter)); }
+    public BsonDocument Filter
+    {
+        get;
+        init => (field, OtherId) = (value ?? throw new ArgumentNullException(nameof(Filter)), null);
+    }
 
     /// <summary>Fields such as "city,-age". A minus sign sorts in descending order.</summary>
     public string? Sort { get; init; }
@@ -27,9 +31,22 @@ public sealed record BucketQuery
     /// <summary>Return all fields but these.</summary>
     public IReadOnlyList<string>? Omit { get; init; }
 
+    /// <summary>Takes the place of the filter's id if no document has that.</summary>
+    internal BsonValue? OtherId { get; private init; }
+
     public static implicit operator BucketQuery(string filter) => new(filter);
 
     public static implicit operator BucketQuery(BsonDocument filter) => new(filter);
 
-    public static BucketQuery ById(BsonValue id) => new(new BsonDocument(RawBson.IdName, new BsonDocument("$eq", id)));
+    /// <summary>Unless a document has just that id, the text of an ObjectId or a UUID finds that value, and a UUID its text.</summary>
+    public static BucketQuery ById(BsonValue id) => new(new BsonDocument(RawBson.IdName, new BsonDocument("$eq", id)))
+    {
+        OtherId = id switch
+        {
+            BsonString text when ObjectId.TryParse(text.Value, out var parsed) => parsed,
+            BsonString text when Guid.TryParseExact(text.Value, "D", out var uuid) => new BsonBinaryData(uuid, GuidRepresentation.Standard),
+            BsonBinaryData { SubType: BsonBinarySubType.UuidStandard } uuid => uuid.ToGuid().ToString(),
+            _ => (BsonValue?)null,
+        },
+    };
 }

@@ -22,18 +22,29 @@ public sealed class BucketTransaction : IDisposable
 
     /// <summary>Returns the document's _id. A document without one gets an ObjectId.</summary>
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
-    public BsonValue Insert<T>(T document) => Write(writer => writer.Insert(_bucket.Types.Encode(document)));
+    public BsonValue Insert<T>(T document) => Write(writer =>
+        TypedDocuments.IsMapped(document) ? _bucket.Types.Insert(writer, document) : writer.Insert(_bucket.Types.Encode(document)));
 
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) => Write(writer =>
     {
         var replacement = new BsonDocument(_bucket.Types.ToDocument(document).Elements);
+        if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => name is "$set" or "$unset" or "$inc"))
+            throw BucketException.Invalid("a replacement is a whole document; for $set and $unset, use an update");
+        if (TypedDocuments.IsMapped(document))
+        {
+            if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
+            var stored = Get(_bucket.Types.StoredIdOf(document, id)) ?? new BsonDocument(RawBson.IdName, id);
+            StoredTypes.Restore(replacement, stored);
+            id = stored[RawBson.IdName];
+        }
+
         if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
         else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
             throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
         byte[] bson = RawBson.Encode(replacement);
-        bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id)), _ => bson) > 0;
+        bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id).Filter), _ => bson) > 0;
         if (!existed && upsert) writer.Insert(bson);
         return existed;
     });

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Globalization;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Node.Hosting;
 using Microsoft.Extensions.Logging;
@@ -11,6 +13,14 @@ namespace Cluster.Hosting;
 /// </summary>
 public sealed class ClusterNode : IAsyncDisposable, IDisposable
 {
+    /// <summary>The name of the nodes' Meter and ActivitySource, for OpenTelemetry's AddMeter and AddSource.</summary>
+    public const string TelemetryName = Actors.Shards.WriteTrace.SourceName;
+
+    private static readonly TimeSpan ReplicationPoll = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Nodes report every second, so one that is not heard for this long is away.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(3);
+
     private readonly ClusterOptions _options;
     private readonly NodeLoggerFactory _logs;
     private readonly string? _temporaryFolder;
@@ -38,6 +48,9 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     /// <summary>Where the node serves health, metrics and administration.</summary>
     public Uri HttpAddress => new($"http://{Self.Http}");
 
+    /// <summary>The same with TLS; null unless the cluster has it.</summary>
+    public Uri? HttpsAddress => Self is var self && Host!.OffersHttps ? new($"https://{self.Http}") : null;
+
     /// <summary>What another node lists in <see cref="ClusterOptions.SeedNodes"/> to join this one.</summary>
     public string SeedAddress => Self.Remote;
 
@@ -52,6 +65,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         : throw new InvalidOperationException($"The node is not ready: start the host first, or await {nameof(WaitUntilReadyAsync)}.");
 
     /// <summary>Starts a node for a test: with a unique name, on free ports, and in a temporary folder that is deleted with it.</summary>
+    /// <remarks>A node that joins a healthy cluster also waits for its replicas, so the test may stop another node at once.</remarks>
     /// <param name="configure">Changes these presets. A data folder that it names is kept.</param>
     /// <param name="loggerFactory">Receives the node's log. Without one nothing is logged.</param>
     /// <param name="cancellationToken">Ends the wait and stops the node.</param>
@@ -64,7 +78,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         var options = new ClusterOptions { NodeName = $"node-{id[..8]}", DataDirectory = folder, Port = 0, HttpPort = 0, RemotingPort = 0 };
         configure?.Invoke(options);
         var node = new ClusterNode(options, loggerFactory ?? NullLoggerFactory.Instance, folder);
-        await node.LaunchAsync(cancellationToken).ConfigureAwait(false);
+        await node.LaunchAsync(awaitsReplicas: options.SeedNodes.Count > 0, cancellationToken).ConfigureAwait(false);
         return node;
     }
 
@@ -74,6 +88,20 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     {
         await WaitAsync(_listening.Task, cancellationToken).ConfigureAwait(false);
         await WaitAsync(Host!.Ready, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until the shards have all their replicas in service. With three nodes or more, any one may then stop.</summary>
+    /// <exception cref="ClusterNodeException">The node has stopped.</exception>
+    public Task WaitUntilReplicatedAsync(CancellationToken cancellationToken = default) =>
+        WaitForReplicasAsync(TimeSpan.MaxValue, cancellationToken);
+
+    /// <summary>The change feed of the replication slot with that name. The node must be ready.</summary>
+    public ChangeSubscription Changes(string slot)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(slot);
+        _ = Self;
+        var backend = Host!.Backend!;
+        return new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router));
     }
 
     /// <summary>Hands the node's leaderships to other nodes, closes its ports and releases its data folder.</summary>
@@ -86,18 +114,31 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    internal async Task LaunchAsync(CancellationToken cancellation)
+    internal async Task LaunchAsync(bool awaitsReplicas, CancellationToken cancellation)
     {
         _ = _life.Value;
         try
         {
             await WaitAsync(_listening.Task, cancellation).ConfigureAwait(false);
             if (_options.WaitUntilReady) await WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
+            if (_options.WaitUntilReady && awaitsReplicas) await WaitForReplicasAsync(SilenceMax, cancellation).ConfigureAwait(false);
         }
         catch
         {
             await DisposeAsync().ConfigureAwait(false);
             throw;
+        }
+    }
+
+    /// <summary>Also returns once the cluster has been unhealthy for longer than <paramref name="patience"/>.</summary>
+    private async Task WaitForReplicasAsync(TimeSpan patience, CancellationToken cancellation)
+    {
+        await WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
+        var (health, unhealthy) = (Host!.Health, Stopwatch.StartNew());
+        while (health.NotReplicatedBecause is not null && unhealthy.Elapsed < patience)
+        {
+            await WaitAsync(Task.Delay(ReplicationPoll, CancellationToken.None), cancellation).ConfigureAwait(false);
+            if (health is { NotReadyBecause: null, Shards.HearsAll: true }) unhealthy.Restart();
         }
     }
 

@@ -28,7 +28,7 @@ public static class ClusterServiceCollectionExtensions
 
     private sealed class NodeService(ClusterNode node) : IHostedService
     {
-        public Task StartAsync(CancellationToken cancellationToken) => node.LaunchAsync(cancellationToken);
+        public Task StartAsync(CancellationToken cancellationToken) => node.LaunchAsync(awaitsReplicas: false, cancellationToken);
 
         public Task StopAsync(CancellationToken cancellationToken) => node.DisposeAsync().AsTask().WaitAsync(cancellationToken);
     }

@@ -10,11 +10,15 @@ namespace Cluster.Persistence;
 /// <summary>
 /// A journal in one append-only log. A write completes after its record is synced; writes of different actors share syncs. Unserializable
 /// and oversized events are rejected. A failed sync fails that write, whose outcome is unknown, and all later ones. Cancellation is
-/// ignored: an appended record cannot be withdrawn, and Akka has already reported the timeout.
+/// ignored: an appended record cannot be withdrawn, and Akka has already reported the timeout. A stale writer's write fails
+/// instead of being rejected, because only a failure stops its actor.
 /// </summary>
 public class DurableJournal : AsyncWriteJournal
 {
     private const int Kind = -2;
+
+    /// <summary>A replay gives up its worker after this much, so that other recoveries do not wait for its end.</summary>
+    private const int BytesPerTurn = 64 << 10;
 
     private readonly PluginSettings _settings;
     private readonly PluginLog _log;
@@ -27,15 +31,20 @@ public class DurableJournal : AsyncWriteJournal
         _log = PluginLogs.Of(Context.System).For(_settings, Kind);
     }
 
-    public override Task ReplayMessagesAsync(
+    public override async Task ReplayMessagesAsync(
         IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
-        Action<IPersistentRepresentation> recoveryCallback) =>
-        _log.Query(log =>
+        Action<IPersistentRepresentation> recoveryCallback)
+    {
+        var entries = await _log.Query(log => log.Find(persistenceId, fromSequenceNr, toSequenceNr, max)).ConfigureAwait(false);
+        for (int next = 0; next < entries.Count;) next = await _log.Read(log => ReplayFrom(next, log)).ConfigureAwait(false);
+
+        int ReplayFrom(int next, PersistenceLog log)
         {
-            foreach (LogEntry entry in log.Find(persistenceId, fromSequenceNr, toSequenceNr, max))
-                if (log.Read(entry) is { } content) recoveryCallback(Represent(persistenceId, content));
-            return true;
-        });
+            for (long bytes = 0; next < entries.Count && bytes < BytesPerTurn; bytes += entries[next++].Length)
+                if (log.Read(entries[next]) is { } content) recoveryCallback(Represent(persistenceId, content));
+            return next;
+        }
+    }
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _log.Query(log => log.Highest(persistenceId));
@@ -76,7 +85,7 @@ public class DurableJournal : AsyncWriteJournal
             var events = (IImmutableList<IPersistentRepresentation>)write.Payload;
             List<EntryContent> entries = new(events.Count);
             foreach (IPersistentRepresentation @event in events) entries.Add(Encode(@event));
-            EntryBatch encoded = new(write.PersistenceId, entries);
+            EntryBatch encoded = new(write.PersistenceId, entries) { IsFenced = true };
             long length = EntryFormat.WriteLength(encoded);
             if (length > _settings.WriteBytesMax) return new PayloadTooLargeException(write.PersistenceId, length, _settings.WriteBytesMax);
             batch = encoded;
@@ -91,12 +100,16 @@ public class DurableJournal : AsyncWriteJournal
 
     private EntryContent Encode(IPersistentRepresentation @event)
     {
-        var (serializer, manifest, bytes) = _codec.Write(@event.Payload);
-        return new EntryContent(@event.SequenceNr, @event.Timestamp, serializer, @event.WriterGuid, @event.Manifest, manifest, bytes);
+        var tagged = @event.Payload as Tagged?;
+        var (serializer, manifest, bytes) = _codec.Write(tagged is { } wrapper ? wrapper.Payload : @event.Payload);
+        return new EntryContent(@event.SequenceNr, @event.Timestamp, serializer, @event.WriterGuid, @event.Manifest, manifest, bytes)
+        {
+            Tags = tagged?.Tags?.ToArray() ?? [],
+        };
     }
 
     private Persistent Represent(string persistenceId, EntryContent content) => new(
-        _codec.Read(content.Serializer, content.PayloadManifest, content.Payload),
+        _codec.ReadEvent(content.Serializer, content.PayloadManifest, content.Payload),
         content.SequenceNr,
         persistenceId,
         content.Manifest,

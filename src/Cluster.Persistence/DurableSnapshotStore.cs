@@ -22,17 +22,23 @@ public class DurableSnapshotStore : SnapshotStore
         _log = PluginLogs.Of(Context.System).For(_settings, Kind);
     }
 
-    protected override Task<SelectedSnapshot> LoadAsync(
-        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) => _log.Query(log =>
+    protected override async Task<SelectedSnapshot> LoadAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
+        var entries = await _log.Query(log => log.Find(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, long.MaxValue))
+            .ConfigureAwait(false);
         LogEntry? newest = null;
-        foreach (LogEntry entry in log.Find(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, long.MaxValue))
+        foreach (LogEntry entry in entries)
             if (IsInTime(criteria, entry.Ticks) && (newest is null || entry.SequenceNr > newest.SequenceNr || entry.Ticks >= newest.Ticks))
                 newest = entry;
-        if (newest is null || log.Read(newest) is not { } content) return null!;
-        SnapshotMetadata metadata = new(persistenceId, content.SequenceNr, new DateTime(content.Ticks, DateTimeKind.Utc));
-        return new SelectedSnapshot(metadata, _codec.Read(content.Serializer, content.PayloadManifest, content.Payload));
-    });
+        if (newest is null) return null!;
+        return await _log.Read(log =>
+        {
+            if (log.Read(newest) is not { } content) return null!;
+            SnapshotMetadata metadata = new(persistenceId, content.SequenceNr, new DateTime(content.Ticks, DateTimeKind.Utc));
+            return new SelectedSnapshot(metadata, _codec.Read(content.Serializer, content.PayloadManifest, content.Payload));
+        }).ConfigureAwait(false);
+    }
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {

@@ -1,4 +1,6 @@
+using System.Text;
 using Akka.Actor;
+using Akka.Persistence.Journal;
 using Akka.Serialization;
 using AkkaSerialization = Akka.Serialization.Serialization;
 
@@ -20,5 +22,24 @@ internal sealed class PayloadCodec(ExtendedActorSystem system, string defaultSer
     {
         if (PlainJsonPayloads.Matches(serializer, manifest)) return (_plainJson ??= new(system)).Read(manifest, bytes.Span);
         return system.Serialization.Deserialize(bytes.ToArray(), serializer, manifest);
+    }
+
+    /// <summary>Earlier releases stored a tagged event inside its wrapper.</summary>
+    public object ReadEvent(int serializer, string manifest, ReadOnlyMemory<byte> bytes)
+    {
+        object stored = Read(serializer, manifest, bytes);
+        if (stored is not Tagged tagged) return stored;
+        if (tagged.Payload is { } payload) return payload;
+        // JSON serializers write the wrapper's members, but cannot set them.
+        string json = Encoding.UTF8.GetString(bytes.Span).Replace(NameOf<Tagged>(), NameOf<SettableTagged>(), StringComparison.Ordinal);
+        return (Read(serializer, manifest, Encoding.UTF8.GetBytes(json)) as SettableTagged)?.Payload
+            ?? throw new InvalidDataException($"A tagged event was stored by serializer {serializer} without the name of its type.");
+    }
+
+    private static string NameOf<T>() => $"\"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}\"";
+
+    private sealed class SettableTagged
+    {
+        public object? Payload { get; set; }
     }
 }

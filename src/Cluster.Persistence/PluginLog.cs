@@ -48,22 +48,23 @@ internal sealed class PluginLog
 
     public Task Remove(string persistenceId, Func<long, long, bool> matches) => Do(log => log.Remove(persistenceId, matches));
 
-    /// <summary>Waits until all earlier operations are synced, then runs the query on a blocking worker.</summary>
+    /// <summary>Waits until all earlier operations are synced, then looks into the index. The query must not read entries.</summary>
     public async Task<T> Query<T>(Func<PersistenceLog, T> query)
     {
         ReopenIfFailed();
-        PersistenceLog? found = null;
-        await Do(log =>
-        {
-            found = log;
-            return log.Synced();
-        }).ConfigureAwait(false);
+        await Do(static log => log.Synced()).ConfigureAwait(false);
+        return query(_open!.Log);
+    }
+
+    /// <summary>Reads entries that a <see cref="Query"/> has found, on a blocking worker.</summary>
+    public async Task<T> Read<T>(Func<PersistenceLog, T> read)
+    {
         TaskCompletionSource<T> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
         bool accepted = _readers.TryRun(new BlockingAction(() =>
         {
             try
             {
-                answer.SetResult(query(found!));
+                answer.SetResult(read(_open!.Log));
             }
             catch (Exception error)
             {

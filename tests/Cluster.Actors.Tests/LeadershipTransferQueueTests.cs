@@ -8,6 +8,7 @@ public sealed class LeadershipTransferQueueTests
     [InlineData(3, 1)]
     [InlineData(8, 1)]
     [InlineData(341, 11)]
+    [Trait("Guarantee", "G25")]
     public void A_stopping_node_transfers_only_a_few_leaderships_at_a_time(int leads, int atOnce)
     {
         var queue = new LeadershipTransferQueue(Enumerable.Range(0, leads));
@@ -26,6 +27,7 @@ public sealed class LeadershipTransferQueueTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void An_overdue_transfer_does_not_block_the_next_one()
     {
         var queue = new LeadershipTransferQueue([0, 1, 2]);

@@ -147,6 +147,22 @@ public class CallbackReplicationTests : BucketTest
         AssertSamePages(primary, replica);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replica_that_is_replaced_while_the_primary_is_idle_is_refilled(bool byTimer)
+    {
+        var (primary, replica) = (Open(options: Manual with { DeltaBatches = true }), Open("replica"));
+        var options = NoTimers with { ReplicaCursor = _ => Task.FromResult(replica.ReplicationCursor) };
+        Connect(primary, batch => Apply(replica, batch), byTimer ? options with { Interval = TimeSpan.FromMilliseconds(5) } : options);
+        primary.Insert(Doc(1));
+        primary.Flush();
+        replica = Open("empty");
+        if (byTimer) await replica.WatchAsync(0).FirstAsync().AsTask().WaitAsync(Patience);
+        else Assert.Equal(Ok, primary.Flush());
+        Assert.Equal([Doc(1)], replica.Find());
+    }
+
     [Fact]
     public async Task Earlier_writes_below_the_threshold_reach_a_chain_of_replicas_without_a_flush()
     {

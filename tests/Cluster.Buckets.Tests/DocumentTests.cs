@@ -38,6 +38,14 @@ public class DocumentTests : BucketTest
     [InlineData("""{"$or": []}""", """{"n": 1}""", "at least one")]
     [InlineData("""{"a..b": 1}""", """{"n": 1}""", "not a field path")]
     [InlineData("""{"a": {"$oid": "z"}}""", """{"n": 1}""", "invalid JSON")]
+    [InlineData("""{"n": {"$nin": [{"$regularExpression": {"pattern": "^a", "options": ""}}]}}""", """{"n": 1}""", "patterns")]
+    [InlineData("""{"n": {"$nin": [{"$regex": "^a"}]}}""", """{"n": 1}""", "$regex is not supported")]
+    [InlineData("""{"$nor": [{"n": {"x": {"$gt": 1}}}]}""", """{"n": 1}""", "$gt is not supported")]
+    [InlineData("{}", """{"$unset": {"items.$[].secret": ""}}""", "$[] in")]
+    [InlineData("{}", """{"items.$.s": 1}""", "$ in")]
+    [InlineData("{}", """{"$set": {"n": 1}, "$unset": "n"}""", "also replaces or removes n")]
+    [InlineData("{}", """{"a.b": 1, "a": {}}""", "also replaces or removes a")]
+    [InlineData("{}", """{"n": {"$numberDouble": "1,5"}}""", "$numberDouble needs")]
     [InlineData("{}", """{"$inc": {"n": 1}}""", "unknown update operator")]
     [InlineData("{}", """{"_id": 1, "n": 5}""", "_id cannot change")]
     [InlineData("{}", """{"n.x": 1}""", "cannot set n.x")]
@@ -49,6 +57,23 @@ public class DocumentTests : BucketTest
         Assert.Contains(message, Fails(BucketError.InvalidInput, () => bucket.Update(filter, update)).Message);
         Assert.Equal(Docs(1, 2), bucket.Find());
     }
+
+    [Theory]
+    [InlineData("age desc")]
+    [InlineData("+age")]
+    [InlineData("age:-1")]
+    public void Another_syntax_for_the_direction_is_refused_unless_it_is_quoted_as_a_name(string name)
+    {
+        var bucket = Open();
+        bucket.InsertMany([Doc(1).Add(name, 1), Doc(2).Add(name, 2)]);
+        Fails(BucketError.InvalidInput, () => bucket.Find(new() { Sort = name }));
+        Fails(BucketError.InvalidInput, () => bucket.EnsureIndex(name));
+        Assert.Equal(2, bucket.Find(new() { Sort = $"-\"{name}\"" }).First()[0]);
+    }
+
+    [Fact]
+    public void An_update_is_not_taken_for_a_replacement() =>
+        Fails(BucketError.InvalidInput, () => Open().Replace(1, """{"$set": {"n": 1}}""", upsert: true));
 
     [Fact]
     public void Documents_are_accepted_up_to_the_limits()

@@ -13,7 +13,10 @@ public class ModelTests : BucketTest
     {
         var random = new Random(seed);
         var next = new RandomQueries(random, plain: seed % 2 == 0);
-        List<Bucket> buckets = [Open("indexed", Tiny with { CheckpointPages = 1000 }), Open("plain")];
+        var (small, version) = (Tiny with { CheckpointPages = 1000 }, KeyVersion.First);
+        List<Bucket> indexed = [Open("indexed", small), Open("old", small with { NewIndexes = () => version })];
+        List<Bucket> buckets = [.. indexed, Open("plain")];
+        indexed.ForEach(bucket => bucket.EnsureIndex("c.x,-c.y,c.x.y", sparse: seed % 4 == 1));
         var model = new List<BsonDocument>();
         var plans = new HashSet<string>();
         for (int step = 0; step < 30; step++)
@@ -21,9 +24,11 @@ public class ModelTests : BucketTest
             var added = Enumerable.Range(step * 10, 10).Select(next.Document).ToList();
             buckets.ForEach(bucket => bucket.InsertMany(added));
             model.AddRange(added);
-            if (next.Fields() is not "_id" and var fields && !buckets[0].DropIndex(fields))
-                buckets[0].EnsureIndex(fields, sparse: random.Next(3) == 0);
-            if (step == 20) buckets[0].Vacuum();
+            var (fields, sparse) = (next.Fields(), random.Next(3) == 0);
+            foreach (var bucket in indexed)
+                if (fields != "_id" && !bucket.DropIndex(fields)) bucket.EnsureIndex(fields, sparse: sparse);
+            if (step == 24) version = KeyVersion.Second;
+            if (step is 20 or 26) indexed.ForEach(bucket => bucket.Vacuum());
             Change(buckets, model, next, delete: step % 8 == 7);
             for (int i = 0; i < 25; i++)
             {

@@ -19,27 +19,28 @@ internal static class NaiveQueries
 
     private static BsonValue SortValue(BsonDocument document, string field)
     {
-        var values = At(document, field.TrimStart('-').Split('.')).SelectMany(value => value as BsonArray ?? [value]);
+        var values = At(document, field.TrimStart('-').Split('.'))
+            .SelectMany(value => (value as BsonArray ?? [value ?? BsonNull.Value]).DefaultIfEmpty(BsonNull.Value));
         return (field[0] == '-' ? values.Max(Order) : values.Min(Order)) ?? BsonNull.Value;
     }
 
-    private static IEnumerable<BsonValue> At(BsonValue value, string[] path) => value switch
+    private static IEnumerable<BsonValue?> At(BsonValue value, string[] path) => value switch
     {
         _ when path.Length == 0 => [value],
         BsonDocument document when document.Contains(path[0]) => At(document[path[0]], path[1..]),
-        BsonArray array when int.TryParse(path[0], out int position) => position < array.Count ? At(array[position], path[1..]) : [],
-        BsonArray array => array.OfType<BsonDocument>().SelectMany(element => At(element, path)),
-        _ => [],
+        BsonArray array when int.TryParse(path[0], out int position) => position < array.Count ? At(array[position], path[1..]) : [null],
+        BsonArray array => array.OfType<BsonDocument>().SelectMany(element => At(element, path)).DefaultIfEmpty(),
+        _ => [null],
     };
 
-    private static bool Holds(BsonValue[] values, string name, BsonValue operand) => name switch
+    private static bool Holds(BsonValue?[] values, string name, BsonValue operand) => name switch
     {
-        "$exists" => values.Length > 0 == operand.AsBoolean,
-        "$notExists" => values.Length == 0 == operand.AsBoolean,
+        "$exists" => values.Any(value => value is not null) == operand.AsBoolean,
+        "$notExists" => values.All(value => value is null) == operand.AsBoolean,
         "$ne" => !Holds(values, "$eq", operand),
         "$nin" => !Holds(values, "$in", operand),
-        _ => values.Concat(values.OfType<BsonArray>().SelectMany(array => array)).DefaultIfEmpty(BsonNull.Value)
-            .Any(value => Holds(value, name, operand)),
+        _ => values.Concat(values.OfType<BsonArray>().SelectMany(array => array))
+            .Any(value => Holds(value ?? BsonNull.Value, name, operand)),
     };
 
     private static bool Holds(BsonValue value, string name, BsonValue operand) => name switch
@@ -52,6 +53,8 @@ internal static class NaiveQueries
         _ => (name, Compare(value, operand)) is ("$eq", 0) or ("$lt", < 0) or ("$lte", <= 0) or ("$gt", > 0) or ("$gte", >= 0),
     };
 
+    private static BsonArray Flat(BsonValue document) => [.. document.AsBsonDocument.SelectMany(part => new[] { part.Name, part.Value })];
+
     private static int Rank(BsonValue value) => Array.IndexOf(
         [BsonType.Null, BsonType.Double, BsonType.String, BsonType.Document, BsonType.Array, BsonType.Boolean, BsonType.DateTime],
         value.IsNumeric ? BsonType.Double : value.BsonType);
@@ -62,7 +65,7 @@ internal static class NaiveQueries
         { IsNumeric: true } => a.ToDecimal().CompareTo(b.ToDecimal()),
         BsonString text => string.CompareOrdinal(text.Value, b.AsString),
         BsonArray array => array.Zip(b.AsBsonArray, Compare).FirstOrDefault(order => order != 0, array.Count - b.AsBsonArray.Count),
-        BsonDocument => Compare(a["x"], b["x"]),
+        BsonDocument => Compare(Flat(a), Flat(b)),
         _ => a.CompareTo(b),
     };
 }

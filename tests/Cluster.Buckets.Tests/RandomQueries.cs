@@ -11,6 +11,7 @@ internal sealed class RandomQueries(Random random, bool plain)
         var document = new BsonDocument { ["_id"] = id, ["count"] = 0, ["pad"] = new string('p', Pick(0, 0, 50, 900, 4000, 17_000)) };
         foreach (string name in new[] { "a", "b", "c" })
             if (random.Next(5) > 0) document[name] = Value();
+        if (random.Next(3) == 0) document["c"] = plain ? Nested() : Array(0, Nested);
         return document;
     }
 
@@ -18,7 +19,7 @@ internal sealed class RandomQueries(Random random, bool plain)
     {
         0 => BsonNull.Value,
         1 => Pick<BsonValue>(true, false, new BsonDateTime(-5), new BsonDateTime(5)),
-        2 => new BsonDocument("x", Value()),
+        2 => Nested(),
         3 or 4 when !plain => Array(0, Value),
         < 8 => Text(),
         _ => Number(),
@@ -36,6 +37,8 @@ internal sealed class RandomQueries(Random random, bool plain)
         return filter;
     }
 
+    private BsonDocument Nested() => new(Pick<string[]>(["x"], ["y"], ["x", "y"]).Select(name => new BsonElement(name, Value())));
+
     private BsonDocument Condition() => random.Next(9) switch
     {
         0 => new(Pick("$in", "$in", "$nin"), Array(0, Value)),
@@ -47,13 +50,13 @@ internal sealed class RandomQueries(Random random, bool plain)
 
     private BsonArray Array(int least, Func<BsonValue> next) => new(Enumerable.Range(0, random.Next(least, 4)).Select(_ => next()));
 
-    private string Path() => Pick("a", "a", "a", "b", "b", "b", "c", "c.x", "a.0", "_id");
+    private string Path() => Pick("a", "a", "a", "b", "b", "b", "c", "c.x", "c.x", "c.y", "c.y", "c.x.y", "a.0", "_id");
 
     private string Text() => new string('a', plain ? 0 : Pick(0, 0, 0, 498, 509, 600)) + Pick("", "a", "ab", "a\0", "b", "é");
 
     private BsonValue Number() => Pick<BsonValue>(
         random.Next(-2, 3), (long)random.Next(3), random.Next(-3, 4) / 2.0, new BsonDecimal128(1.50m),
-        long.MaxValue - random.Next(2), -0.0);
+        long.MaxValue - random.Next(2), -0.0, Pick(1.5m, -1m) + random.Next(-2, 3) * 1e-20m, long.MaxValue - random.Next(4) / 2m);
 
     private T Pick<T>(params T[] options) => options[random.Next(options.Length)];
 }

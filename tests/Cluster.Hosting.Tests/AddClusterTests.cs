@@ -76,7 +76,7 @@ public sealed class AddClusterTests : IDisposable
     private static async Task<HealthReportEntry> HealthAsync(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["cluster"];
 
-    private sealed class Recorder(ConcurrentQueue<string> lines, string category) : ILoggerProvider, ILogger
+    internal sealed class Recorder(ConcurrentQueue<string> lines, string category) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => new Recorder(lines, categoryName);
 

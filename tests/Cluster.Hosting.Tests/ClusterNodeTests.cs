@@ -25,6 +25,26 @@ public class ClusterNodeTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task Three_started_nodes_survive_the_stop_of_the_first()
+    {
+        await using var first = await ClusterNode.StartAsync();
+        await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(first.SeedAddress));
+        await using var third = await ClusterNode.StartAsync(options => options.SeedNodes.Add(first.SeedAddress));
+        Assert.Equal("+OK", await first.CallAsync("SET a 1"));
+        await first.DisposeAsync();
+        Assert.Equal(":2", await second.CallAsync("INCR a"));
+    }
+
+    [Fact]
+    public async Task One_call_gives_three_voters_that_survive_the_stop_of_the_first()
+    {
+        await using var nodes = await ClusterNodes.StartAsync();
+        Assert.Equal("+OK", await nodes[0].CallAsync("SET a 1"));
+        await nodes[0].DisposeAsync();
+        Assert.Equal(":2", await nodes[2].CallAsync("INCR a"));
+    }
+
+    [Fact]
     public async Task A_node_joins_another_in_the_same_process()
     {
         await using var first = await ClusterNode.StartAsync();

@@ -17,11 +17,12 @@ public class PlatformTests
     [
         "errno", "fcntl", "limits", "sched", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
         "sys/epoll", "sys/eventfd", "sys/file", "sys/mman", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio",
-        "sys/prctl", "linux/futex", "linux/io_uring", "linux/mman",
+        "sys/prctl", "linux/futex", "linux/mman",
     ];
 
     private static readonly Type[] Types =
-        [.. new[] { "Storage", "Persistence", "Actors", "Node" }.SelectMany(name => Assembly.Load($"Cluster.{name}").GetTypes())];
+        [.. new[] { "Storage", "Archive", "ObjectStores", "Persistence", "Actors", "Server", "Node" }
+            .SelectMany(name => Assembly.Load($"Cluster.{name}").GetTypes())];
 
     /// <summary>Constants whose names differ from those in C.</summary>
     private static readonly Dictionary<string, string> Renamed = new()
@@ -38,17 +39,11 @@ public class PlatformTests
         ["Exceptional"] = "(EPOLLPRI | EPOLLERR | EPOLLHUP | EPOLLRDHUP)",
         ["EdgeTriggered"] = "EPOLLET",
         ["ControlAdd"] = "EPOLL_CTL_ADD",
-        ["Terminate"] = "SIGTERM",
-        ["NoSignal"] = "MSG_NOSIGNAL",
-        ["Collapse"] = "MADV_COLLAPSE",
-        ["SetUpCall"] = "SYS_io_uring_setup",
-        ["EnterCall"] = "SYS_io_uring_enter",
-        ["TryAgain"] = "EAGAIN",
         ["WaitPrivate"] = "FUTEX_WAIT_PRIVATE",
         ["WakePrivate"] = "FUTEX_WAKE_PRIVATE",
     };
 
-    [ProbedFact("hash clang && ls /usr/{aarch64,x86_64}-linux-gnu/include", "clang, libc6-dev-arm64-cross and libc6-dev-amd64-cross")]
+    [Fact, Trait("Tier", "2")]
     public void Constants_structures_and_signatures_match_the_headers_of_x64_and_arm64()
     {
         foreach (var (processor, target) in new[] { (Architecture.X64, "x86_64-linux-gnu"), (Architecture.Arm64, "aarch64-linux-gnu") })
@@ -73,7 +68,7 @@ public class PlatformTests
         const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration|AppDomain\."
             + @"|AppContext\.Set|GCSettings\.|SetCurrentDirectory|DefaultThreadCurrent|AWSConfigs|new StopSignals";
         var embedded = Repository.Sources("src")
-            .Where(file => !Regex.IsMatch(file, @"/Cluster\.Node/(CommandLine/|Local/|Program\.cs|Hosting/StopSignals\.cs)"));
+            .Where(file => !Regex.IsMatch(file, @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs)"));
         Assert.All(embedded, file => Assert.DoesNotMatch(processWide, File.ReadAllText(file)));
     }
 
@@ -90,10 +85,7 @@ public class PlatformTests
         yield return $"offsetof(epoll_event, data) == {(processor == Architecture.X64 ? 4 : 8)}";
         yield return "sizeof(epoll_event) == offsetof(epoll_event, data) + 8";
         yield return "RLIMIT_NOFILE == 7";
-        object calls = Named("SystemCalls").GetMethod("Of")!.Invoke(null, [processor])!;
-        object? Number(string call) => calls.GetType().GetProperty(call)!.GetValue(calls);
-        yield return $"SYS_futex == {Number("Futex")}";
-        yield return $"SYS_sched_setattr == {Number("SetScheduling")} && SYS_sched_getattr == {Number("GetScheduling")}";
+        yield return $"SYS_futex == {Named("WakeSignal").GetMethod("FutexCallOf")!.Invoke(null, [processor])}";
     }
 
     private static string[] Layouts() =>
@@ -104,17 +96,7 @@ public class PlatformTests
         $"offsetof(timespec, tv_nsec) == {Marshal.OffsetOf(Named("TimeSpec"), "Nanoseconds")}",
         "sizeof(rlimit) == 16 && offsetof(rlimit, rlim_cur) == 0",
         "sizeof(struct statx) == 256 && offsetof(struct statx, stx_dev_minor) == offsetof(struct statx, stx_dev_major) + 4",
-        .. Fields("RingParameters", "io_uring_params",
-            "cq_entries", "flags", "sq_off.tail", "sq_off.array", "cq_off.head", "cq_off.tail", "cq_off.cqes"),
-        .. Fields("RingSubmission", "io_uring_sqe", "opcode", "fd", "addr", "len", "msg_flags", "user_data"),
-        .. Fields("RingCompletion", "io_uring_cqe", "user_data", "res"),
     ];
-
-    /// <param name="names">Those in C, in the order of our fields.</param>
-    private static IEnumerable<string> Fields(string ours, string theirs, params string[] names) => Named(ours).GetFields()
-        .Select((field, i) => $"offsetof({theirs}, {names[i]}) == {Marshal.OffsetOf(Named(ours), field.Name)}"
-            + $" && sizeof((({theirs}*)0)->{names[i]}) == {Marshal.SizeOf(field.FieldType)}")
-        .Append($"sizeof({theirs}) == {Marshal.SizeOf(Named(ours))}");
 
     /// <summary>The widths of result and parameters, one digit each. Linux passes variadic integers and pointers like any others.</summary>
     private static string Signature(MethodInfo method)

@@ -12,7 +12,7 @@ public class ReadmeTests(ITestOutputHelper log)
 
     private static readonly string Readme = File.ReadAllText(Path.Combine(Clone ?? Repository.Root, "README.md"));
 
-    [ProbedFact("hash redis-cli curl && unshare -rn ip link set lo up", "redis-cli, curl, iproute2 and user namespaces")]
+    [Fact, Trait("Tier", "2")]
     public async Task Every_command_prints_what_the_readme_shows()
     {
         using var folder = new TemporaryFolder();
@@ -36,7 +36,10 @@ public class ReadmeTests(ITestOutputHelper log)
     {
         string example = $"```csharp\n{File.ReadAllText(Repository.Path("examples", "embedded", "Program.cs"))}```";
         Assert.Contains(example, Readme);
-        string prose = Regex.Replace(Readme.Replace(example, ""), @"```console\n\$ .*?```", "", RegexOptions.Singleline);
+        var excerpt = Regex.Match(Readme.Replace(example, ""), @"```csharp\n(.+?)```", RegexOptions.Singleline);
+        Assert.Contains(excerpt.Groups[1].Value, File.ReadAllText(Repository.Path("examples", "bank", "Program.cs")));
+        string rest = Readme.Replace(example, "").Replace(excerpt.Value, "");
+        string prose = Regex.Replace(rest, @"```console\n\$ .*?```", "", RegexOptions.Singleline);
         Assert.DoesNotMatch(@"```|\n    |`(\./cluster|dotnet|redis-cli|curl) ", prose);
     }
 

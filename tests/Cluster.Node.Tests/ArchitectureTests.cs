@@ -6,12 +6,17 @@ namespace Cluster.Node.Tests;
 /// <summary>Imports point down only: Node → Actors → Commands → Storage. The replication core knows no Akka, files or clocks.</summary>
 public class ArchitectureTests
 {
-    /// <summary>Beyond the runtime: the client of S3 and the curve of age, which the archive needs.</summary>
     [Fact]
-    public void Storage_references_neither_Akka_nor_what_is_above_it() =>
-        Assert.DoesNotContain(References(typeof(Storage.Lsn)), name => !IsRuntime(name)
-            && name is not ("AWSSDK.Core" or "AWSSDK.S3" or "BouncyCastle.Cryptography" or "K4os.Compression.LZ4.Streams"
-                or "K4os.Compression.LZ4" or "K4os.Hash.xxHash"));
+    public void Storage_references_only_the_runtime() => Assert.DoesNotContain(References(typeof(Storage.Lsn)), name => !IsRuntime(name));
+
+    [Fact]
+    public void Buckets_reference_only_Storage_BSON_and_LZ4() => Assert.Equal(
+        ["Cluster.Storage", "K4os.Compression.LZ4", "MongoDB.Bson"],
+        References(typeof(Cluster.Buckets.Bucket)).Where(name => !IsRuntime(name)).Order());
+
+    [Fact]
+    public void The_server_needs_no_command_line() => Assert.DoesNotContain(
+        References(typeof(Release)), name => name is "Cluster.Node" or "System.CommandLine" or "YamlDotNet");
 
     [Fact]
     public void Commands_reference_only_Storage_and_Lua() =>
@@ -21,7 +26,8 @@ public class ArchitectureTests
     public void Actors_reference_Commands_Storage_and_Akka_only() =>
         Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)),
             name => !IsRuntime(name) && name.Split('.')[0] != "Akka"
-                && name is not ("Cluster.Commands" or "Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf"));
+                && name is not ("Cluster.Commands" or "Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf"
+                    or "Cluster.Archive" or "Cluster.ObjectStores"));
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(
@@ -36,6 +42,7 @@ public class ArchitectureTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G8")]
     public void The_replication_core_knows_neither_Akka_nor_files_nor_clocks()
     {
         foreach (string file in Repository.Sources("src", "Cluster.Actors", "Shards", "Core"))
@@ -44,10 +51,15 @@ public class ArchitectureTests
     }
 
     [Fact]
-    public void The_client_protocol_knows_neither_Akka_nor_Storage()
+    public void The_compiled_client_protocol_uses_no_Akka_and_of_Storage_only_values_and_counters()
     {
-        foreach (string file in Repository.Sources("src", "Cluster.Node", "Resp"))
-            Refuse(file, @"\busing Akka|\busing Cluster\.Storage");
+        string[] shared = ["DurationHistogram", "Lsn", "ReplicationSlot", "ReplicationSlotKind", "SlotInvalidation", "SlotProgress"];
+        var uses = typeof(Release).Assembly.GetTypes().Where(type => type.Namespace == "Cluster.Node.Resp")
+            .SelectMany(CompiledCode.TypesUsedBy, (user, used) => (User: user, Used: used)).ToList();
+        Assert.Contains(uses, use => use.Used == typeof(Storage.DurationHistogram));
+        Assert.All(uses, use => Assert.False(
+            use.Used.Namespace?.Split('.') is ["Akka", ..] or ["Cluster", "Storage", ..] && !shared.Contains(use.Used.Name),
+            $"{use.User} uses {use.Used}"));
     }
 
     private static void Refuse(string file, string pattern)

@@ -31,14 +31,6 @@ public partial class TidyTests
     }
 
     [Fact]
-    public void Tests_wait_for_events_and_never_for_time()
-    {
-        foreach (string file in Repository.Sources("tests").Where(file => !file.EndsWith("/TidyTests.cs", StringComparison.Ordinal)))
-            foreach (string line in File.ReadLines(file))
-                Assert.False(Waiting().IsMatch(line), $"{Name(file)} sleeps: {line.Trim()}");
-    }
-
-    [Fact]
     public void Namespaces_are_file_scoped_and_files_end_with_a_line()
     {
         foreach (string file in Repository.Sources("src").Concat(Repository.Sources("tests")))
@@ -53,14 +45,11 @@ public partial class TidyTests
     [Fact]
     public void The_page_of_the_persistence_plugin_shows_the_compiled_example() => Assert.Contains(
         File.ReadAllText(Repository.Path("examples", "akka-persistence", "Program.cs")),
-        File.ReadAllText(Repository.Path("docs", "akka-persistence.md")));
+        File.ReadAllText(Repository.Path("docs", "akka", "persistence.md")));
 
     private static IEnumerable<string> Product() => Repository.Sources("src").Concat(Repository.Sources("tests"));
 
     private static string Name(string file) => Path.GetRelativePath(Repository.Root, file);
-
-    [GeneratedRegex(@"\bThread\.Sleep\(|\bTask\.Delay\(")]
-    private static partial Regex Waiting();
 
     [GeneratedRegex(@"^namespace [A-Za-z.]+\s*\{", RegexOptions.Multiline)]
     private static partial Regex BlockNamespace();

@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public sealed class AddressScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();

@@ -9,6 +9,7 @@ namespace Cluster.Scenarios;
 /// Software written for Redis, all at once on three nodes. Each application writes through the first node, and reads or runs its jobs
 /// through the second.
 /// </summary>
+[Trait("Tier", "2"), Collection(nameof(Alone))]
 public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
 {
     private const int NumbersPerFault = 100_000;
@@ -24,7 +25,7 @@ public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
 
     private Member Third => _cluster.All[2];
 
-    [ApplicationsFact]
+    [Fact]
     public Task On_one_shard_applications_lose_and_repeat_nothing_when_the_leader_is_killed_and_outlive_their_own_node() =>
         RunAsync(shards: 1, "standalone", Application.Selected, async () =>
         {
@@ -44,12 +45,22 @@ public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
             Assert.Equal((true, ""), await django.AskAsync("get", 0));
         });
 
-    [ApplicationsFact]
+    [Fact]
     public Task On_three_shards_cluster_clients_keep_their_promises_when_a_leader_is_killed() =>
         RunAsync(shards: 3, "cluster", [.. Application.Selected.Where(application => application.KnowsClusters)], async () =>
         {
             // A cluster client is connected to every leader. The second shard holds both queues and the key ring.
             foreach (var victim in Scale.Long ? _cluster.All : [Readers]) await KillAsync($"{victim.Name} dies", victim, leader: null);
+        });
+
+    [Fact]
+    public Task On_numbered_databases_of_three_shards_job_queues_lose_and_repeat_nothing_when_the_leader_is_killed() =>
+        RunAsync(shards: 3, "cluster", Application.OnNumberedDatabases, async () =>
+        {
+            await KillAsync("the leader dies", victim: Third, leader: Third, keepsConnections: true);
+            using var client = Writers.Connect();
+            string keyspace = (await client.AnswerAsync("INFO", "keyspace")).Text;
+            Assert.Equal(["db1", "db2", "db3"], keyspace.Split('\n').Where(line => line.Contains(':')).Select(line => line.Split(':')[0]));
         });
 
     public void Dispose()

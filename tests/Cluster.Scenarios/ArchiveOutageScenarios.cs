@@ -8,11 +8,13 @@ namespace Cluster.Scenarios;
 /// <summary>
 /// Archives that reject uploads, fill up or become unreachable under writes, and nodes that are partitioned while archiving.
 /// </summary>
+[Trait("Tier", "2")]
 public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();
 
-    [S3Fact]
+    [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task No_record_is_lost_while_a_bucket_rejects_uploads_or_is_unreachable()
     {
         using var server = new S3Server();
@@ -47,9 +49,6 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             server.Return();
             await CatchesUpAsync(node, "a server that was away");
 
-            // The command line looks for credentials where the AWS tools do.
-            Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", S3Server.Key);
-            Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", S3Server.Key);
             await ArchiveCommand.SucceedsAsync(
                 "the archive is whole", node.Log, "verify", "--from", url, "--http", $"127.0.0.1:{node.HttpPort}");
             await RestoredHasAsync(url, written);
@@ -70,7 +69,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         }
     }
 
-    [FaultFact]
+    [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task Archiving_resumes_after_its_disk_was_full_or_read_only()
     {
         using var disk = new SmallDisk(Path.Combine(_folder.Path, "backup"), 24 << 20);
@@ -99,7 +99,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         });
     }
 
-    [FaultFact]
+    [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task A_disk_that_filled_up_during_an_archive_outage_is_freed_afterwards()
     {
         string mount = Path.Combine(_folder.Path, "mounted"), url = Path.Combine(mount, "archive"), value = new('x', 48 << 10);
@@ -138,6 +139,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task In_gap_mode_writes_continue_during_an_outage_and_the_gap_is_reported()
     {
         string mount = Directory.CreateDirectory(Path.Combine(_folder.Path, "mounted")).FullName, url = Path.Combine(mount, "archive");
@@ -184,7 +186,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         });
     }
 
-    [FaultFact]
+    [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task An_isolated_leader_archives_no_uncommitted_record()
     {
         const string lost = "never-committed-7c1f";

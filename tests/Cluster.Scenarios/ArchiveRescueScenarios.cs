@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Recovers deleted data and a lost cluster with the command line alone, following docs/operations/restore.md.</summary>
+[Trait("Tier", "2")]
 public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Password = "open-sesame";
@@ -17,6 +18,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
     private string Url => Path.Combine(_folder.Path, "archive");
 
     [Fact]
+    [Trait("Guarantee", "G44")]
     public async Task A_mistaken_delete_is_found_and_undone()
     {
         using var node = Archived("node", "cluster.shards=3", $"cluster.resp.password={Password}");
@@ -41,7 +43,6 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             string[] arguments = ["restore", "--from", Url, "--time", before, "--keys", "user:*", "--only-missing", "--into", into];
             var (code, text) = await ArchiveCommand.RunAsync(_log, arguments);
             Assert.True(code == 2 && text.Contains("CLUSTER_PASSWORD", StringComparison.Ordinal), text);
-            Environment.SetEnvironmentVariable("CLUSTER_PASSWORD", Password);
             Assert.Contains("49 keys were written", await SaysAsync(arguments), StringComparison.Ordinal);
             Assert.Equal("50", (await client.AnswerAsync("DBSIZE")).Text);
             Assert.Contains("shard-2", await SaysAsync("restore", "--from", Url, "--time", before, "--dry-run"), StringComparison.Ordinal);
@@ -70,6 +71,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
+    [Trait("Guarantee", "G43")]
     public async Task A_standby_replaces_a_lost_cluster_with_all_archived_writes()
     {
         string folder = Path.Combine(_folder.Path, "standby");
@@ -104,11 +106,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
         });
     }
 
-    public void Dispose()
-    {
-        Environment.SetEnvironmentVariable("CLUSTER_PASSWORD", null);
-        _folder.Dispose();
-    }
+    public void Dispose() => _folder.Dispose();
 
     private Member Archived(string name, params string[] definitions) =>
         new(name, Path.Combine(_folder.Path, name), 0, [$"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", .. definitions]);
@@ -130,7 +128,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
 
     private async Task<string> SaysAsync(params string[] arguments)
     {
-        var (code, text) = await ArchiveCommand.RunAsync(_log, arguments);
+        var (code, text) = await ArchiveCommand.RunAsync(Password, _log, arguments);
         Assert.True(code == 0, $"{string.Join(' ', arguments)}: exit code {code}: {text}");
         return text;
     }

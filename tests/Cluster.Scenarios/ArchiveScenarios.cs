@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _store = new();
@@ -55,6 +56,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task Writes_stop_at_the_backlog_limit_and_resume_when_the_archive_returns()
     {
         string late = Path.Combine(_store.Path, "not-mounted", "archive");

@@ -6,11 +6,13 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>What clients and the command line see of the nodes' certificates.</summary>
+[Trait("Tier", "2")]
 public class CertificateScenarios(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Guarantee", "G28")]
     public async Task Clients_see_no_error_while_every_node_takes_up_a_renewed_certificate(int count)
     {
         using var folder = new Folder();
@@ -94,6 +96,7 @@ public class CertificateScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Guarantee", "G28")]
     public async Task A_node_whose_certificate_expires_gives_up_its_shards_so_that_a_restarted_peer_serves_all()
     {
         using var folder = new Folder();
@@ -206,15 +209,22 @@ public class CertificateScenarios(ITestOutputHelper output)
             [["level", "--at", $"tls://127.0.0.1:{node.RespPort}"], ["nodes", "--http", https], ["slot", "list", "--http", https]];
         foreach (string[] verb in verbs)
         {
-            Assert.Null(Ask(accepted, verb));
+            Assert.Equal("accepted", await AskAsync(accepted, verb));
             bool mayBeProxy = name == "IP:127.0.0.1" && verb.Contains(https);
-            Assert.Matches(mayBeProxy ? "^accepted$" : "code 2 .*the certificate of 127.0.0.1 is for", Ask(refused, verb) ?? "accepted");
+            Assert.Matches(mayBeProxy ? "^accepted$" : "code 2 .*the certificate of 127.0.0.1 is for", await AskAsync(refused, verb));
         }
 
         Assert.Contains("is not trusted", Shell.Try(NodeProcess.DefaultProgram, ["sqlite", "ltx", $"{https}/app"]));
 
-        string? Ask(string expected, string[] verb) => Shell.Try(
-            "env", [$"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}", NodeProcess.DefaultProgram, .. verb]);
+        // On a busy machine a verb may give up before it has an answer. The first verdict counts.
+        async Task<string> AskAsync(string expected, string[] verb)
+        {
+            string[] command = [$"SSL_CERT_FILE={at}/authority.pem", $"CLUSTER_TLS_NAME={expected}", NodeProcess.DefaultProgram, .. verb];
+            string? failure = null;
+            await Poll.UntilAsync("a verdict on the certificate", () => Task.FromResult(
+                (failure = Shell.Try("env", command))?.Contains("certificate") == false ? failure : null), Poll.ByProcess);
+            return failure ?? "accepted";
+        }
     }
 
     private sealed class EncryptedNodes : NodeGroup

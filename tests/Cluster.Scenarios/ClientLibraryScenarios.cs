@@ -6,13 +6,17 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>The usual client libraries, all at once on three nodes. Plain clients connect to the first node.</summary>
+[Trait("Tier", "2"), Collection(nameof(Alone))]
 public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposable
 {
+    /// <summary>The interpreter that sees the system's packages.</summary>
+    private const string Python = "/usr/bin/python3";
+
     private readonly List<LibrarySession> _sessions = [];
 
     public static TheoryData<string> Routings => Scale.Long ? new("forward", "redirect") : new("forward");
 
-    [LibrariesTheory]
+    [Theory]
     [MemberData(nameof(Routings))]
     public async Task Clients_use_all_leaders_count_keys_once_and_lose_nothing_when_a_leader_is_killed(string routing)
     {
@@ -56,6 +60,35 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
         output.WriteLine($"{routing}: all {written.Length} acknowledged writes were read back");
     }
 
+    [Fact]
+    public async Task Sentinel_clients_reach_another_node_each_time_theirs_is_killed()
+    {
+        using var cluster = new ThreeNodes("cluster.identity=standalone", "cluster.balance-leaders-after=0");
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
+        foreach (var (node, port) in cluster.All.Zip(ports)) node.OwnDefinitions.Add($"cluster.sentinel.port={port}");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        string sentinels = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
+        _sessions.Add(new LibrarySession("StackExchange.Redis", new StackExchangeClient($"{sentinels},serviceName=mymaster")));
+        _sessions.Add(new LibrarySession("ioredis", new ScriptedClient("node", "session.js", "ioredis-sentinel", ports)));
+        _sessions.Add(new LibrarySession("redis-py", new ScriptedClient(Python, "session.py", "sentinel", ports)));
+
+        for (int kills = 0; kills < (Scale.Long ? 10 : 3); kills++)
+        {
+            await cluster.MakeWholeAsync();
+            string? leader = (await cluster.LedTopologyAsync()).Shards[0].Leader;
+            int master = Array.FindIndex(cluster.All, node => node.Name == leader);
+            using var events = RespClient.Connect(ports[(master + 1) % 3]);
+            await events.CallAsync("SUBSCRIBE", "+switch-master");
+            await UnderLoadAsync($"{leader} is killed", cluster.All[master].KillAsync);
+            Assert.Matches(@"^mymaster( 127\.0\.0\.1 \d+){2}$", (await events.ReceiveAsync()).Items![2].Text);
+        }
+
+        string[] written = [.. _sessions.SelectMany(session => session.Acknowledged)];
+        using var reader = cluster.Living.First().Connect();
+        Assert.Equal(written, (await reader.AnswerAsync(["MGET", .. written])).Items!.Select(value => value.Text));
+    }
+
     public void Dispose() => _sessions.ForEach(session => session.Dispose());
 
     private void Connect(int[] ports, bool withPlain)
@@ -64,14 +97,14 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
         string nodes = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
         Add("StackExchange.Redis cluster", new StackExchangeClient($"{nodes},name=session:per-node"));
         Add("ioredis cluster", new ScriptedClient("node", "session.js", "ioredis-cluster", ports));
-        Add("redis-py cluster", new ScriptedClient(LibrariesTheoryAttribute.Python, "session.py", "cluster", ports));
+        Add("redis-py cluster", new ScriptedClient(Python, "session.py", "cluster", ports));
         Add("redis-cli", new RedisCli(ports[0]));
         if (!withPlain) return;
         Add("StackExchange.Redis", new StackExchangeClient($"127.0.0.1:{ports[0]},$CLUSTER="));
         Add("node-redis 4", new ScriptedClient("node", "session.js", "redis4", ports));
         Add("node-redis 5", new ScriptedClient("node", "session.js", "redis5", ports));
         Add("ioredis", new ScriptedClient("node", "session.js", "ioredis", ports));
-        Add("redis-py", new ScriptedClient(LibrariesTheoryAttribute.Python, "session.py", "plain", ports));
+        Add("redis-py", new ScriptedClient(Python, "session.py", "plain", ports));
     }
 
     private async Task CheckSpreadAsync(ThreeNodes cluster, LibrarySession session)

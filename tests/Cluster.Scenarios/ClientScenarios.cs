@@ -11,6 +11,7 @@ namespace Cluster.Scenarios;
 public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G11")]
     public Task Random_bytes_do_not_bring_the_node_down() => shared.RunAsync(output, async cluster =>
     {
         var node = cluster.All[0];

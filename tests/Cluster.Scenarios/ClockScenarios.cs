@@ -9,6 +9,7 @@ namespace Cluster.Scenarios;
 /// A wall clock is wrong for a while and is then corrected. <see cref="ClockPromises"/> must hold. Each scenario runs with one offset, in
 /// seconds. CLUSTER_CLOCK_OFFSETS=all or CLUSTER_SCENARIOS=long selects all six offsets. A list such as 60,-3600 selects those.
 /// </summary>
+[Trait("Tier", "2")]
 public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();
@@ -27,7 +28,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), 3_600)]
     public Task A_node_that_started_with_a_wrong_clock_leads_without_harm_once_it_is_set_right(int offset) =>
         RunAsync(new ThreeNodes(Settings), async (cluster, clocks, promises) =>
@@ -37,7 +38,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
             await SetRightAndLeadAsync(cluster.All[0], clocks[0]);
         });
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), 60)]
     public Task A_wrong_clock_at_one_node_after_a_power_cut_does_no_harm(int offset) =>
         RunAsync(new ThreeNodes(Settings), async (cluster, clocks, promises) =>
@@ -52,17 +53,17 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
             await SetRightAndLeadAsync(cluster.All[0], clocks[0]);
         });
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), 31_536_000)]
     public Task A_leap_of_all_clocks_and_back_does_no_harm(int offset) =>
         RunAsync(new ThreeNodes(Settings), (_, clocks, promises) => LeapAndReturnAsync(clocks, promises, offset));
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), 3_600)]
     public Task A_leap_of_a_single_node_and_back_does_no_harm(int offset) =>
         RunAsync(new SingleNode(_folder.Path, Settings), (_, clocks, promises) => LeapAndReturnAsync(clocks, promises, offset));
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), -3_600)]
     public Task A_restart_of_a_single_node_with_a_wrong_clock_does_no_harm(int offset) =>
         RunAsync(new SingleNode(_folder.Path, Settings), async (cluster, clocks, promises) =>
@@ -72,7 +73,7 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
             await RestartAsync(cluster.All[0], clocks[0], 0);
         });
 
-    [ClockTheory]
+    [Theory]
     [MemberData(nameof(Offsets), -3_600)]
     public async Task A_node_dials_again_although_its_clock_has_leapt_after_a_failed_connection(int offset)
     {
@@ -99,11 +100,9 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 
     private static async Task LeapAndReturnAsync(WallClock[] clocks, ClockPromises promises, int offset)
     {
-        foreach (var clock in clocks) clock.Set(offset);
-        await Hold.ForAsync(WallClock.Settling);
+        await Task.WhenAll(clocks.Select(clock => clock.LeapAsync(offset)));
         await promises.CheckAsync("after the leap");
-        foreach (var clock in clocks) clock.Set(0);
-        await Hold.ForAsync(WallClock.Settling);
+        await Task.WhenAll(clocks.Select(clock => clock.LeapAsync(0)));
     }
 
     private static async Task SetRightAndLeadAsync(Member node, WallClock clock)

@@ -1,6 +1,5 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -10,7 +9,7 @@ namespace Cluster.Scenarios;
 [Collection(SharedClusterUsers.Name)]
 public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper output)
 {
-    [ToolFact("redis-server")]
+    [Fact, Trait("Tier", "2")]
     public async Task Random_commands_get_the_replies_of_Redis()
     {
         // No leader may change: that would end a WATCH.

@@ -5,9 +5,11 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Two nodes cannot reach each other, and the third reaches both.</summary>
+[Trait("Tier", "2")]
 public class CutLinkScenarios(ITestOutputHelper output)
 {
-    [FaultFact]
+    [Fact]
+    [Trait("Guarantee", "G28")]
     public async Task Leaders_move_to_the_node_that_reaches_both_ends_and_return_when_the_link_heals()
     {
         using var cluster = new FaultyCluster(3, "cluster.shards=6", "cluster.balance-leaders-after=1s");

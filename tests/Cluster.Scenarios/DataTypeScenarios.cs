@@ -1,13 +1,13 @@
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
 /// <summary>All data types beside Valkey. CLUSTER_PEER names another server program.</summary>
+[Trait("Tier", "2")]
 public class DataTypeScenarios(ITestOutputHelper output)
 {
     private const int CommandsPerSeed = 5000;
@@ -27,7 +27,7 @@ public class DataTypeScenarios(ITestOutputHelper output)
         ("ERR Command arguments must", "ERR Lua redis lib command arguments must"),
     ];
 
-    [ToolFact("valkey-server")]
+    [Fact]
     public async Task Random_commands_on_all_types_get_the_replies_of_Valkey()
     {
         using var cluster = new ThreeNodes("cluster.shards=1", "cluster.election-timeout=5s", "cluster.write-timeout=15s");

@@ -9,6 +9,7 @@ namespace Cluster.Scenarios;
 public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G22")]
     public Task A_killed_leader_takes_no_acknowledged_write_with_it() => shared.RunAsync(output, async cluster =>
     {
         for (int round = 0; round < Scale.Rounds; round++)
@@ -149,7 +150,7 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
                 awake.Select(async node => (await node.TopologyAsync()).Nodes.First(row => row.Name == sleeper.Name).Status));
             return statuses.All(status => status == "down") ? null : string.Join(", ", statuses);
         });
-        await Poll.UntilAsync("the pause is over", () => asleep.Elapsed > Scale.Pause);
+        await Hold.ForAsync(Scale.Pause - asleep.Elapsed);
         sleeper.Process.Send(Signal.Continue);
 
         var outcomes = new List<Write>();

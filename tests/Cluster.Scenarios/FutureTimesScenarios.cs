@@ -7,12 +7,13 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>A golden data folder whose node ran two days ahead for a while (tests/fixtures/SOURCES.md).</summary>
+[Trait("Tier", "2")]
 public sealed class FutureTimesScenarios
 {
     private const long WrittenAt = 1_798_151_485;
     private const long Day = 86_400;
 
-    [ClockTheory]
+    [Theory]
     [InlineData(3_600)]
     public async Task A_folder_with_times_from_the_future_opens_expires_and_restores_correctly(int secondsLater)
     {

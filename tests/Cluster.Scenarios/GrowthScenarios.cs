@@ -8,9 +8,11 @@ namespace Cluster.Scenarios;
 /// <summary>
 /// Nodes join and leave permanently under writes. No acknowledged write is lost. Clients that retry definite rejections see no error.
 /// </summary>
+[Trait("Tier", "2")]
 public class GrowthScenarios(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G26")]
     public async Task A_cluster_grows_to_five_nodes_and_shrinks_to_three_without_losing_a_write()
     {
         using var cluster = new GrowingCluster(nodes: 5);

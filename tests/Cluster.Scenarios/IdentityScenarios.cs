@@ -10,6 +10,7 @@ namespace Cluster.Scenarios;
 public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G9")]
     public Task A_node_with_the_folder_of_another_cluster_refuses() => shared.RunAsync(output, async cluster =>
     {
         using var folder = new Folder();
@@ -44,6 +45,7 @@ public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Guarantee", "G9")]
     public Task A_node_with_the_copied_identity_of_a_living_one_refuses() => shared.RunAsync(output, async cluster =>
     {
         var original = cluster.All[2];

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Operator tasks on a serving cluster of four nodes. Each scenario starts with a balanced placement.</summary>
+[Trait("Tier", "2")]
 public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) : IClassFixture<LifeScenarios.Nodes>
 {
     private const int Shards = 2;
@@ -99,6 +100,7 @@ public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) 
     });
 
     [Fact]
+    [Trait("Guarantee", "G20")]
     public Task A_read_after_a_bookmark_sees_its_write_during_a_resync() => nodes.RunAsync(output, async cluster =>
     {
         var all = cluster.All;

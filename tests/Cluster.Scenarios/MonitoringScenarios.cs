@@ -42,7 +42,7 @@ public sealed class MonitoringScenarios : IDisposable
         Assert.Contains("\ncluster_resp_refused_writes_total{code=\"MISCONF\"} 1\n", await MetricsAsync(node));
     }
 
-    [PromtoolFact]
+    [Fact, Trait("Tier", "2")]
     public async Task Metrics_count_keys_and_syncs_and_pass_promtool()
     {
         string[] archive = [$"cluster.archive.url=file://{_folder.Path}/archive", "cluster.archive.test-restore-interval=1h"];
@@ -79,14 +79,4 @@ public sealed class MonitoringScenarios : IDisposable
         string body = await response.Content.ReadAsStringAsync();
         return response.StatusCode == status && body.Contains(text, StringComparison.Ordinal) ? null : body;
     });
-
-    private sealed class PromtoolFactAttribute : FactAttribute
-    {
-        public PromtoolFactAttribute()
-        {
-            string[] folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
-            bool maySkip = Environment.GetEnvironmentVariable("CLUSTER_TESTS_MUST_NOT_SKIP") is null;
-            if (maySkip && !folders.Any(folder => File.Exists(Path.Combine(folder, "promtool")))) Skip = "promtool is not installed";
-        }
-    }
 }

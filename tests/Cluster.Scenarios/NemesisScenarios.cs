@@ -13,9 +13,11 @@ namespace Cluster.Scenarios;
 /// and CLUSTER_NEMESIS_KINDS (a sequence of <see cref="FaultKind"/> names) override the seed's choices. CLUSTER_NEMESIS_MINUTES runs
 /// further seeds for that long. CLUSTER_NEMESIS_PACE is the delay between a client's commands, in milliseconds.
 /// </summary>
+[Trait("Tier", "2"), Collection(nameof(Alone))]
 public class NemesisScenarios(ITestOutputHelper output)
 {
-    [FaultFact]
+    [Fact]
+    [Trait("Guarantee", "G1"), Trait("Guarantee", "G3"), Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
     public async Task Histories_are_linearizable_under_process_network_disk_and_clock_faults()
     {
         double minutes = Number("CLUSTER_NEMESIS_MINUTES", 0);

@@ -4,6 +4,7 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>`repair` truncates the log of the node that began a cluster alone.</summary>
+[Trait("Tier", "2")]
 public sealed class RepairScenarios : IDisposable
 {
     private readonly GrowingCluster _cluster = new(nodes: 3, "cluster.shards=1");
@@ -12,8 +13,10 @@ public sealed class RepairScenarios : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [Fact]
-    public async Task A_log_that_has_lost_its_other_voters_does_not_lead_and_catches_up()
+    [Theory]
+    [InlineData]
+    [InlineData("--accept-loss")]
+    public async Task A_log_that_has_lost_its_other_voters_does_not_lead_and_catches_up(params string[] flags)
     {
         await StartAndWriteAsync();
         var others = _cluster.Except(Founder);
@@ -21,7 +24,7 @@ public sealed class RepairScenarios : IDisposable
         await _cluster.IsSettledOnAsync(_cluster.All);
         Assert.Equal("OK", await AskAsync("SET", "key", "shared"));
         foreach (var node in others) await node.KillAsync();
-        await DamageAndRepairAsync();
+        await DamageAndRepairAsync(Founder, flags);
 
         int from = Founder.Log.Count;
         Founder.Start();
@@ -35,9 +38,24 @@ public sealed class RepairScenarios : IDisposable
     public async Task A_single_node_serves_what_the_repair_kept()
     {
         await StartAndWriteAsync();
-        await DamageAndRepairAsync();
+        await DamageAndRepairAsync(Founder);
         await Founder.StartAsync();
         Assert.Equal("kept", await AskAsync("GETSET", "key", "next"));
+    }
+
+    [Fact]
+    public async Task Without_an_intact_majority_an_accepted_loss_continues_from_the_newest_log()
+    {
+        await StartAndWriteAsync();
+        var others = _cluster.Except(Founder);
+        await Task.WhenAll(others.Select(node => node.StartAsync()));
+        await _cluster.IsSettledOnAsync(_cluster.All);
+        await others[0].KillAsync();
+        Directory.Delete(Path.Combine(others[0].Folder, "shard-0000"), recursive: true);
+        await DamageAndRepairAsync(Founder, "--accept-loss");
+        await Task.WhenAll(Founder.StartAsync(), others[0].StartAsync());
+        await _cluster.IsWholeAsync();
+        Assert.Equal("cut", await AskAsync("GET", "key"));
     }
 
     private async Task StartAndWriteAsync()
@@ -46,14 +64,14 @@ public sealed class RepairScenarios : IDisposable
         foreach (string value in (string[])["kept", "damaged", "cut"]) Assert.Equal("OK", await AskAsync("SET", "key", value));
     }
 
-    private async Task DamageAndRepairAsync()
+    private static async Task DamageAndRepairAsync(Member node, params string[] flags)
     {
-        await Founder.KillAsync();
-        string segment = Directory.GetFiles(Path.Combine(Founder.Folder, "shard-0000"), "wal-*").Order(StringComparer.Ordinal).First();
+        await node.KillAsync();
+        string segment = Directory.GetFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*").Order(StringComparer.Ordinal).First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
         bytes[bytes.AsSpan().IndexOf("damaged"u8)]++;
         await File.WriteAllBytesAsync(segment, bytes);
-        using var repair = NodeProcess.Start(Founder.Log, "repair", "--data", Founder.Folder, "--shard", "0");
+        using var repair = NodeProcess.Start(node.Log, ["repair", "--data", node.Folder, "--shard", "0", .. flags]);
         Assert.Equal(0, await repair.ExitCodeAsync());
         Assert.Contains(repair.Output, line => line.StartsWith("lost: ", StringComparison.Ordinal));
     }

@@ -4,9 +4,11 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public class ReplacementScenarios(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G26")]
     public async Task A_node_that_is_permanently_lost_is_replaced_under_load_and_returns_empty_as_a_new_one()
     {
         using var cluster = new GrowingCluster(nodes: 4, "cluster.replace-after=3s");
@@ -41,6 +43,7 @@ public class ReplacementScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Guarantee", "G8")]
     public async Task Data_shards_fail_over_and_serve_without_a_quorum_of_the_meta_shard()
     {
         using var cluster = new ThreeNodes();

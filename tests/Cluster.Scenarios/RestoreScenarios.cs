@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Archives a running cluster and restores it into new nodes.</summary>
+[Trait("Tier", "2")]
 public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Identity = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";
@@ -24,7 +25,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 
     private string IdentityFile => Path.Combine(_folder.Path, "identity.txt");
 
-    [DebianFact]
+    [Fact]
+    [Trait("Guarantee", "G41")]
     public async Task Debian_packages_are_restored_as_they_were_at_each_recorded_microsecond()
     {
         await File.WriteAllTextAsync(IdentityFile, Identity + "\n");
@@ -79,6 +81,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Guarantee", "G42")]
     public async Task An_interrupted_restore_resumes_and_grows_into_a_cluster()
     {
         const int keys = 200;
@@ -120,6 +123,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Guarantee", "G41")]
     public async Task A_test_restore_runs_and_is_reported()
     {
         string watcher = $"http://127.0.0.1:{Ports.Take()}/";
@@ -240,16 +244,6 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         string text = string.Join('\n', process.Output);
         Assert.True(code == 0, $"archive {verb}: exit code {code}: {text} {string.Join('\n', process.Errors)}");
         return text;
-    }
-}
-
-/// <summary>Skipped where Debian's tools are missing.</summary>
-internal sealed class DebianFactAttribute : FactAttribute
-{
-    public DebianFactAttribute()
-    {
-        foreach (string program in (string[])["apt-cache", "age", "age-keygen"])
-            if (!File.Exists($"/usr/bin/{program}")) Skip = $"{program} is not installed";
     }
 }
 

@@ -11,6 +11,7 @@ public class RollingRestartScenarios(SharedCluster shared, ITestOutputHelper out
 {
     /// <summary>An unknown outcome is an error unless a shard held an unplanned election, which an overloaded machine can cause.</summary>
     [Fact]
+    [Trait("Guarantee", "G27")]
     public Task Nodes_are_restarted_in_turn_and_no_client_sees_an_error() => shared.RunAsync(output, async cluster =>
     {
         long termsBefore = (await cluster.All[0].TopologyAsync()).Shards.Sum(shard => shard.Term);

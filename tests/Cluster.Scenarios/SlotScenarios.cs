@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Log retention by replication slots across leader changes.</summary>
+[Trait("Tier", "2")]
 public class SlotScenarios(ITestOutputHelper output)
 {
     private const int KeysOfShard = 64;
@@ -18,6 +19,7 @@ public class SlotScenarios(ITestOutputHelper output)
     ];
 
     [Fact]
+    [Trait("Guarantee", "G39"), Trait("Guarantee", "G40")]
     public async Task A_slot_retains_its_log_and_its_reader_misses_nothing_in_five_failovers()
     {
         using var cluster = new ThreeNodes(ShortLog);
@@ -68,6 +70,7 @@ public class SlotScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public async Task The_slot_of_an_absent_replica_is_invalidated_after_an_alarm_and_renewed_on_return()
     {
         using var cluster = new ThreeNodes(ShortLog);

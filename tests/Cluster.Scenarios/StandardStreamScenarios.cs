@@ -50,8 +50,9 @@ public sealed class StandardStreamScenarios : IDisposable
     private string ProgramAfter(string commands)
     {
         string script = Path.Combine(_folder.Path, "start");
-        File.WriteAllText(script, $"#!/bin/sh\ncd '{_folder.Path}'\n{commands}\nexec '{NodeProcess.DefaultProgram}' \"$@\"\n");
-        if (OperatingSystem.IsLinux()) File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        File.WriteAllText(script + ".txt", $"#!/bin/sh\ncd '{_folder.Path}'\n{commands}\nexec '{NodeProcess.DefaultProgram}' \"$@\"\n");
+        // Another test's fork may still hold the written file open, and such a file cannot be executed.
+        Shell.Run("install", script + ".txt", script);
         return script;
     }
 }

@@ -6,6 +6,7 @@ using static Cluster.Scenarios.Harness.Certificates;
 namespace Cluster.Scenarios;
 
 /// <summary>A node that fails authentication logs one line about it and does not disturb the cluster.</summary>
+[Trait("Tier", "2")]
 public class StrangerScenarios(ITestOutputHelper output)
 {
     private const string Refusal = "set the same cluster.secret on both";
@@ -60,14 +61,13 @@ public class StrangerScenarios(ITestOutputHelper output)
     {
         using var folder = new Folder();
         Issue(folder.Path, days: 90);
-        Environment.SetEnvironmentVariable("SSL_CERT_FILE", Path.Combine(folder.Path, "authority.pem")); // for the processes that follow
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         string[] common =
         [
             SeedNodes(ports), "cluster.bootstrap-expect=3", "cluster.election-timeout=1s", $"cluster.secret-file={folder.Path}/secret",
             $"cluster.tls.certificate={folder.Path}/node.pem",
         ];
-        Member[] nodes = [.. ports.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(folder.Path, $"{i + 1}"), port, common))];
+        Member[] nodes = [.. ports.Select((port, i) => Trusting($"node-{i + 1}", Path.Combine(folder.Path, $"{i + 1}"), port, common))];
         try
         {
             await Task.WhenAll(nodes.Select(node => node.StartAsync()));
@@ -84,7 +84,7 @@ public class StrangerScenarios(ITestOutputHelper output)
 
             // An expired certificate needs Akka's own settings, since a node refuses to start with one in cluster.tls.
             Issue(folder.Path, days: 0);
-            using var refused = new Member("node-4", Path.Combine(folder.Path, "4"), 0, common);
+            using var refused = Trusting("node-4", Path.Combine(folder.Path, "4"), 0, common);
             Assert.Equal(2, await refused.Start().ExitCodeAsync());
             output.WriteLine(
                 Assert.Single(refused.Process!.Errors, line => line.Contains("node.pem expired at", StringComparison.Ordinal)));
@@ -93,11 +93,11 @@ public class StrangerScenarios(ITestOutputHelper output)
                 "pass:");
             Issue(folder.Path, days: 70);
             int port = Ports.Take();
-            using var server = new Member(
+            using var server = Trusting(
                 "expired", Path.Combine(folder.Path, "5"), port, $"cluster.secret-file={folder.Path}/secret",
                 "akka.remote.dot-netty.tcp.enable-ssl=on", $"akka.remote.dot-netty.tcp.ssl.certificate.path={folder.Path}/expired.pfx");
             await server.StartAsync();
-            using var newcomer = new Member(
+            using var newcomer = Trusting(
                 "newcomer", Path.Combine(folder.Path, "6"), 0, SeedNodes(port), $"cluster.secret-file={folder.Path}/secret",
                 $"cluster.tls.certificate={folder.Path}/node.pem");
             newcomer.Start();
@@ -115,6 +115,9 @@ public class StrangerScenarios(ITestOutputHelper output)
         {
             foreach (var node in nodes) node.Dispose();
         }
+
+        Member Trusting(string name, string data, int port, params string[] definitions) =>
+            new(name, data, port, definitions) { Variables = { ["SSL_CERT_FILE"] = Path.Combine(folder.Path, "authority.pem") } };
 
         static bool IsRefusal(string line) => line.Contains("its certificate is refused", StringComparison.Ordinal);
     }

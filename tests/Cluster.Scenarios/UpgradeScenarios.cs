@@ -1,41 +1,38 @@
 using System.Diagnostics;
+using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Sqlite;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>
-/// A rolling upgrade and downgrade under load. CLUSTER_OTHER_PROGRAM names the other build. Without it, this is a rolling restart.
-/// </summary>
-[Collection(SharedClusterUsers.Name)]
-public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
+/// <summary>Rolling upgrades under load. CLUSTER_OTHER_PROGRAM names the previous release, which .ci/tools builds.</summary>
+[Trait("Tier", "2"), Collection(nameof(Alone))]
+public class UpgradeScenarios(ITestOutputHelper output)
 {
     /// <summary>The message about a peer with an incompatible protocol.</summary>
     private const string Refusal = "run the same version on both";
 
+    private const int HighestLevel = 7;
     private const string OlderLevels = "1-1";
 
-    private static readonly string? Other = Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM") is { Length: > 0 } program
-        ? program
-        : null;
+    private static readonly string LevelRefusal =
+        $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
+
+    private static string Other => Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM")
+        ?? throw new InvalidOperationException("set CLUSTER_OTHER_PROGRAM to the program of the previous release (docs/testing.md)");
 
     [Fact]
-    public async Task Node_by_node_into_another_build_and_back_loses_no_acknowledged_write()
+    public async Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind()
     {
-        if (Other is null)
-        {
-            await shared.RunAsync(output, RollAsync);
-            return;
-        }
-
-        using var cluster = new ThreeNodes();
-        foreach (var node in cluster.All) node.Program = Other;
+        using var cluster = new ThreeNodes(SqliteApi.Setting);
+        foreach (var node in cluster.All) Choose(node, previous: true);
         try
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            await RollAsync(cluster);
+            await UpgradeAsync(cluster);
         }
         catch
         {
@@ -74,16 +71,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
 
             Assert.Equal(1, (await cluster.All[0].TopologyAsync()).Level);
             await RaiseAsync(cluster);
-            var last = cluster.All[^1];
-            await StopAsync(last);
-            last.Levels = OlderLevels;
-            last.Start();
-            Assert.Equal(2, await last.Process!.ExitCodeAsync());
-            string line = Assert.Single(last.Process.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
-            output.WriteLine(line);
-            Assert.Contains(
-                "supports feature levels 1 to 1, but the cluster is at level 6, which cannot be lowered: start this node with a build",
-                line);
+            cluster.All[^1].Levels = OlderLevels;
+            await AssertShutOutAsync(cluster.All[^1], $"supports feature levels 1 to 1.*{LevelRefusal}");
             await load.MoreAsync(50);
             await load.StopAsync();
             output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, "
@@ -104,42 +93,90 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         Assert.Equal(0, await node.Process.ExitCodeAsync());
     }
 
-    private async Task RollAsync(ThreeNodes cluster)
+    private static void Choose(Member node, bool previous) => node.Program = previous ? Other : null;
+
+    private async Task UpgradeAsync(ThreeNodes cluster)
     {
-        await using var load = cluster.Load("upgrade");
-        await load.MoreAsync(Scale.Writes);
-        bool mixed = await RollAsync(cluster, load, null, "to this build");
-        if (Other is not null)
+        await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema);
+        await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
+        await using var strings = cluster.Load("upgrade");
+        await using var collections = new CollectionLoad(cluster.All.Select(node => node.RespPort));
+        var (rows, documents) = (new LedgerLoad(cluster.All), new DocumentLoad(cluster.All));
+        await using (rows)
+        await using (documents)
         {
-            mixed &= await RollAsync(cluster, load, Other, "back");
-            if (cluster.All.Any(node => node.Program is not null)) await RollAsync(cluster, load, null, "to this build again");
-            if (mixed) await ShutOutAsync(cluster, Other);
+            for (int step = 0; step < 20; step++) await ServesAsync("the previous build");
+            // The way back shows that the previous build can read all that this one writes before the raise.
+            foreach (bool previous in new[] { false, true, false })
+            {
+                foreach (var node in cluster.All)
+                {
+                    await StopAsync(node);
+                    await StartAsync(cluster, node, previous);
+                    await ServesAsync($"{node.Name} runs {(previous ? "the previous" : "this")} build");
+                }
+            }
+
+            Assert.InRange((await cluster.All[0].TopologyAsync()).Level, 1, HighestLevel - 1);
+            await RaiseAsync(cluster);
+            await ServesAsync("raised");
+            Choose(cluster.All[^1], previous: true);
+            // Once the topology is stored in the new level's format, the previous build stops before it reads the level.
+            await AssertShutOutAsync(
+                cluster.All[^1], $"supports feature levels.*{LevelRefusal}|bootstrap.state was written by a newer build.*has been raised");
+            await StartAsync(cluster, cluster.All[^1], previous: false);
+            await ServesAsync("restarted at the new level");
         }
 
-        var writes = await load.StopAsync();
-        await cluster.IsWholeAsync();
-        output.WriteLine($"{writes.Count} writes, {load.Acknowledged} acknowledged, "
-            + $"{writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, "
+        var writes = await strings.StopAsync();
+        await collections.StopAsync();
+        var (_, txid) = await SqliteApi.WriteAsync(cluster.All, "PRAGMA user_version = 1");
+        foreach (var node in cluster.All)
+        {
+            using var client = node.Connect();
+            await WriteLoad.VerifyAsync(client, writes);
+            await collections.VerifyAsync(client);
+            await documents.VerifyAsync(node);
+            string replica = await SqliteApi.ReplicaAsync(node, txid);
+            LedgerLoad.AssertHas(replica, rows.Acknowledged.Select(row => row.Id));
+            Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
+        }
+
+        output.WriteLine($"strings: {writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, "
             + $"{writes.Count(write => write.Outcome == WriteOutcome.Unknown)} of unknown outcome; "
-            + $"longest pause {load.LongestPause.TotalMilliseconds:F0} ms");
-        using var client = cluster.All[0].Connect();
-        await WriteLoad.VerifyAsync(client, writes);
+            + $"longest pause {strings.LongestPause.TotalMilliseconds:F0} ms");
+
+        int[] Counts() => [strings.Acknowledged, .. collections.Counts, rows.Acknowledged.Length, .. documents.Counts];
+
+        async Task ServesAsync(string stage)
+        {
+            const int more = 10;
+            int[] before = Counts();
+            await collections.MoreAsync(more);
+            await Poll.UntilAsync($"{stage}: each client has {more} more acknowledgements than {string.Join(' ', before)}", () =>
+                Task.FromResult(Counts().Zip(before).All(pair => pair.First >= pair.Second + more) ? null : string.Join(' ', Counts())));
+            output.WriteLine($"{stage}: {strings.Acknowledged} strings, {collections.Acknowledged} elements, "
+                + $"{rows.Acknowledged.Length} rows and {documents.Counts.Sum()} documents are acknowledged");
+        }
     }
 
-    /// <summary>The other build cannot return once the feature level is raised.</summary>
-    private async Task ShutOutAsync(ThreeNodes cluster, string program)
+    private static async Task StartAsync(ThreeNodes cluster, Member node, bool previous)
     {
-        await RaiseAsync(cluster);
-        var last = cluster.All[^1];
-        await StopAsync(last);
-        last.Program = program;
-        last.Start();
-        Assert.NotEqual(0, await last.Process!.ExitCodeAsync());
-        output.WriteLine(
-            $"after the raise: {CannotRun(last) ?? throw new InvalidOperationException($"{last.Name} does not say why it ended")}");
-        last.Program = null;
-        await last.StartAsync();
+        Choose(node, previous);
+        var ready = node.StartAsync();
+        await Poll.UntilAsync($"{node.Name} is ready or refused", () => ready.IsCompleted || cluster.All.Any(Refuses));
+        Assert.False(cluster.All.Any(Refuses), "the builds refuse each other");
+        await ready;
         await cluster.IsWholeUnderLoadAsync();
+    }
+
+    /// <summary>Restarts the node, whose next build lacks the cluster's level.</summary>
+    private static async Task AssertShutOutAsync(Member node, string pattern)
+    {
+        await StopAsync(node);
+        Assert.Equal(2, await node.Start().ExitCodeAsync());
+        string line = Assert.Single(node.Process!.Errors, line => line.StartsWith("cluster: ", StringComparison.Ordinal));
+        Assert.Matches(pattern, line);
     }
 
     private async Task RaiseAsync(ThreeNodes cluster)
@@ -156,83 +193,8 @@ public class UpgradeScenarios(SharedCluster shared, ITestOutputHelper output)
         output.WriteLine($"raised within {clock.ElapsedMilliseconds} ms");
         foreach (var node in cluster.All)
             await Poll.UntilAsync(
-                $"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == 6 ? null : "not yet");
+                $"{node.Name} is at the new level", async () => (await node.TopologyAsync()).Level == HighestLevel ? null : "not yet");
     }
-
-    /// <summary>
-    /// Compatible builds serve throughout. Incompatible builds report the mismatch, and shards wait until a majority runs the same build.
-    /// </summary>
-    /// <returns>False if the builds are incompatible.</returns>
-    private async Task<bool> RollAsync(ThreeNodes cluster, WriteLoad load, string? program, string where)
-    {
-        bool refused = false;
-        // The short form restarts only one node.
-        foreach (var node in Scale.Long || Other is not null ? cluster.All : [await cluster.LeaderOfMostAsync()])
-        {
-            node.Process!.Send(Signal.Terminate);
-            Assert.Equal(0, await node.Process.ExitCodeAsync());
-            string? before = node.Program;
-            node.Program = program;
-            node.Start();
-            await Poll.UntilAsync(
-                $"{node.Name} is ready or refused",
-                () => refused || node.Process!.Output.Any(IsReady) || !node.Process.Runs || (refused = cluster.All.Any(Refuses)));
-            if (!node.Process!.Runs)
-            {
-                // This build reports that it cannot read the other's data. The node continues with the other build.
-                Assert.NotEqual(0, await node.Process.ExitCodeAsync());
-                output.WriteLine($"{where}: {node.Name} did not start: "
-                    + $"{CannotRun(node) ?? throw new InvalidOperationException($"{node.Name} does not say why it ended")}");
-                node.Program = before;
-                await node.StartAsync();
-                await cluster.IsWholeUnderLoadAsync();
-                return false;
-            }
-
-            if (refused) continue;
-            await cluster.IsWholeUnderLoadAsync();
-            await load.MoreAsync(Scale.Writes / 5);
-        }
-
-        if (refused && !await IsLedAsync(cluster))
-        {
-            foreach (var node in cluster.All)
-            {
-                if (CannotRun(node) is { } cause) output.WriteLine($"{where}: {node.Name} cannot: {cause}");
-                node.Program = null;
-            }
-
-            await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
-            await cluster.StartAsync();
-            await cluster.IsWholeUnderLoadAsync();
-            return false;
-        }
-
-        await cluster.IsWholeUnderLoadAsync();
-        await load.MoreAsync(Scale.Writes / 5);
-        output.WriteLine(
-            $"{where}: {(refused ? "the builds refused each other, and went on once the last was replaced" : "mixed, without a refusal")}");
-        return !refused;
-    }
-
-    /// <summary>False if a build reports that it cannot read the other's data. Older builds report this without exiting.</summary>
-    private static async Task<bool> IsLedAsync(ThreeNodes cluster)
-    {
-        string[] names = [.. cluster.All.Select(node => node.Name)];
-        bool cannot = false;
-        await Poll.UntilAsync("every shard is led, or a node says why it cannot run", async () =>
-            (cannot = cluster.All.Any(node => CannotRun(node) is not null))
-                ? null
-                : (await cluster.All[0].TopologyAsync()).NotLedBy(names));
-        return !cannot;
-    }
-
-    /// <summary>A build with feature levels reports the levels. An older build reports an unknown format.</summary>
-    private static string? CannotRun(Member node) => node.Process!.Output.Concat(node.Process.Errors).FirstOrDefault(line =>
-        line.Contains("feature level", StringComparison.Ordinal) && line.StartsWith("cluster: ", StringComparison.Ordinal)
-            || line.Contains("is unreadable: expected ", StringComparison.Ordinal));
-
-    private static bool IsReady(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
 
     private static bool Refuses(Member node) =>
         node.Process!.Output.Concat(node.Process.Errors).Any(line => line.Contains(Refusal, StringComparison.Ordinal));

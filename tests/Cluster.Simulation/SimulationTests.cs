@@ -9,6 +9,7 @@ namespace Cluster.Simulation;
 public sealed class SimulationTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Guarantee", "G1"), Trait("Guarantee", "G3"), Trait("Guarantee", "G35")]
     public void No_seed_loses_an_acknowledged_write_or_reads_a_stale_value()
     {
         var run = new SeedRun(new SimulationOptions { Seed = 1 }, seeds: 300, workers: 2);
@@ -18,6 +19,25 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(run.Failures.Count == 0, string.Join('\n', run.Failures));
         Assert.Empty(run.Coverage.Missing());
     }
+
+    [Theory]
+    [InlineData(209988)] // the end of a log is zeroed at a crash
+    [InlineData(219580)] // a follower needs records from the leader's damaged segment
+    [InlineData(231882)] // a slot needs the damaged segment, and a replica needs a snapshot
+    public void Damage_that_no_repair_in_place_can_mend_passes_all_checks(ulong seed) =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = seed }).BlocksZeroed > 0);
+
+    [Fact]
+    public void A_lost_folder_whose_giving_up_was_saved_late_does_not_block_a_roll_call() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 310310 }).FoldersLost > 1);
+
+    [Theory, InlineData(401303), InlineData(403907)]
+    public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = seed }).FieldsExpired > 0);
+
+    [Fact]
+    public void Evicting_a_large_key_takes_no_small_ones_beyond_the_need() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 417380 }).Evictions > 0);
 
     [Fact]
     public void The_same_seed_gives_the_same_trace()

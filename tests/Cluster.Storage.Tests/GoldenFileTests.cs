@@ -102,6 +102,22 @@ public sealed class GoldenFileTests
         + "47:1789+81 48:2824+145x 49:664+96 50:1733+8 51:2527+74x 52:529+36 53:224+68 56:966+99x 57:380+66 58:738+130 59:2085+29x";
 
     [Fact]
+    public void Block_checksums_of_version_1_confine_damage_to_its_block()
+    {
+        using var bench = new HintBench(new LogBench(1) { SegmentBytes = 6000 });
+        Place(bench.Bench, LogBench.Folder, "shard-manifest-v1", "data-file-v1", "block-sums-v1");
+        var path = Path.Combine(LogBench.Folder, "data-00000000000000b3-00000000000000d7-5c3a82ce7167f045.dat");
+        bench.Bench.Files.FlipBit(path, 8 * 2500);
+        bench.Open();
+        using var lease = bench.Store.BeginSnapshot().Complete()!;
+        var file = 1 + lease.Manifest.Files.ToList().FindIndex(file => path.EndsWith(file.Name, StringComparison.Ordinal));
+
+        lease.Read(new(file, 0), new byte[2432]);
+        lease.Read(new(file, 2688), new byte[369]);
+        Assert.Throws<WalCorruptException>(() => lease.Read(new(file, 2432), new byte[1]));
+    }
+
+    [Fact]
     public void A_manifest_and_data_files_of_version_1_are_read()
     {
         using var bench = new HintBench(new LogBench(1) { SegmentBytes = 6000 });

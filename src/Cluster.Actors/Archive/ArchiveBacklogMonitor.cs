@@ -39,13 +39,13 @@ internal sealed class ArchiveBacklogMonitor(ArchiveSettings settings, ShardDirec
         int reported = _reported.GetValueOrDefault(shard.Shard);
         _reported[shard.Shard] = tenths < AlarmTenths ? 0 : Math.Max(reported, tenths);
         if (isStopped && !wasStopped)
-            log.Error("shard {0}: writes are rejected: {1} MiB of unarchived log have reached cluster.archive.max-behind-bytes. "
+            log.Error("shard {Shard}: writes are rejected: {HeldMiB} MiB of unarchived log have reached cluster.archive.max-behind-bytes. "
                 + "CLUSTER ARCHIVE STATUS shows the cause. Writes resume once it is fixed; CLUSTER ARCHIVE SNAPSHOT retries immediately",
                 shard.Shard, shard.HeldBytes >> 20);
         else if (wasStopped && !isStopped)
-            log.Info("shard {0}: the archive has caught up, writes resume", shard.Shard);
+            log.Info("shard {Shard}: the archive has caught up, writes resume", shard.Shard);
         else if (tenths >= AlarmTenths && tenths > reported)
-            log.Warning("shard {0}: {1} MiB of log are not archived, {2} % of cluster.archive.max-behind-bytes. See CLUSTER ARCHIVE STATUS",
-                shard.Shard, shard.HeldBytes >> 20, tenths * 10);
+            log.Warning("shard {Shard}: {HeldMiB} MiB of log are not archived, {Percent} % of cluster.archive.max-behind-bytes. "
+                + "See CLUSTER ARCHIVE STATUS", shard.Shard, shard.HeldBytes >> 20, tenths * 10);
     }
 }

@@ -184,9 +184,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             if (!_missingReported && _archiver.Address is { } address)
             {
                 _missingReported = true;
-                _log.Info("archiving to {0}", address);
+                _log.Info("archiving to {Address}", address);
                 foreach (string missing in _archiver.MissingProtections)
-                    _log.Warning("the archive's store lacks a protection: {0}", missing);
+                    _log.Warning("the archive's store lacks a protection: {Protection}", missing);
             }
 
             WakeForRounds();
@@ -195,15 +195,14 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
         if (_ending.IsCancellationRequested) return;
         if (ended.Error is not (StorageException or ObjectDisposedException))
-            _log.Error(ended.Error, "archiving hit an internal error ({0}); retrying", ended.Round.Name);
+            _log.Error(ended.Error, "archiving hit an internal error ({Step}); retrying", ended.Round.Name);
         _archiver.Counters.Failed();
         var pause = ended.Round.Failed(ended.Error.Message, _clock.Now);
         _failing = true;
         if (_clock.Now - _warnedAt < WarningMicros) return;
         _warnedAt = _clock.Now;
-        _log.Warning("archiving is stalled: {0} ({1}); retrying in {2:F1} s. Nothing is lost, because the log is retained. "
-            + "CLUSTER ARCHIVE STATUS shows the backlog",
-            ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
+        _log.Warning("archiving is stalled: {Cause} ({Step}); retrying in {Seconds:F1} s. Nothing is lost, because the log is retained. "
+            + "CLUSTER ARCHIVE STATUS shows the backlog", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
     }
 
     /// <summary>
@@ -294,9 +293,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             int looks = _problemLooks[shard.Shard] = shard.Problem is null ? 0 : _problemLooks.GetValueOrDefault(shard.Shard) + 1;
             if (looks % ProblemLooks != ProblemLooksFirst) continue;
             _failing = true;
-            _log.Warning("shard {0}: archiving is stalled: {1}. Its log is retained and other shards are unaffected; "
-                + "see CLUSTER ARCHIVE STATUS",
-                shard.Shard, shard.Problem!);
+            _log.Warning("shard {Shard}: archiving is stalled: {Cause}. Its log is retained and other shards are unaffected; "
+                + "see CLUSTER ARCHIVE STATUS", shard.Shard, shard.Problem!);
         }
     }
 
@@ -304,10 +302,17 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         foreach (var loss in _archiver.TakeLosses())
         {
+            if (loss.IsAbandoned)
+            {
+                _log.Error("shard {Shard} has lost records that the archive has, up to record {Last}. Archiving goes on in a new branch. "
+                    + "`cluster archive verify --from URL` names the moment that restores the lost records", loss.Shard, loss.Last);
+                continue;
+            }
+
             string next = loss.IsRepaired ? "the log still has them, so they are uploaded again" : "the log no longer has them all, so a "
                 + "snapshot starts a new chain. That period cannot be restored unless you recover the objects";
-            _log.Error("shard {0}: archived records {1} to {2} have disappeared from the archive: {3}. Find out what deletes them; "
-                + "`cluster archive verify --from URL` lists what is missing",
+            _log.Error("shard {Shard}: archived records {First} to {Last} have disappeared from the archive: {Outlook}. "
+                + "Find out what deletes them; `cluster archive verify --from URL` lists what is missing",
                 loss.Shard, loss.First, loss.Last, next);
         }
     }
@@ -317,7 +322,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         if (!_slots.IsReady(shard)) return; // the slot is already being renewed
         string reason = $"the archive was unreachable until the unarchived log exceeded {_archive.Settings.BehindBytesMax >> 20} MiB "
             + "(cluster.archive.when-behind = gap)";
-        _log.Error("shard {0}: the archive now has a gap: {1}. A snapshot starts a new chain once the archive is reachable", shard, reason);
+        _log.Error("shard {Shard}: the archive now has a gap: {Cause}. A snapshot starts a new chain once the archive is reachable",
+            shard, reason);
         _archiver.GiveUp(shard, reason);
         _slots.Renew(shard);
     }
@@ -352,7 +358,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         _snapshots.Ended(failed: ended.Error is not null, _clock.Now);
         if (ended.Error is null || _ending.IsCancellationRequested) return;
         _archiver.Counters.Failed();
-        _log.Warning("archiving a snapshot of shard {0} failed: {1}; retrying in a minute", ended.Shard, ended.Error.Message);
+        _log.Warning("archiving a snapshot of shard {Shard} failed: {Cause}; retrying in a minute", ended.Shard, ended.Error.Message);
     }
 
     private sealed class Tick

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Upload;
 
@@ -43,7 +44,10 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
                 continue;
             }
 
-            _led[shard] = new ArchiveSource(store, new Term(leadership.Term));
+            _led[shard] = new ArchiveSource(store, new Term(leadership.Term))
+            {
+                AllowsBranches = () => node.Topology?.Content.Level >= FeatureLevels.PeerRequests,
+            };
             changed = true;
         }
 

@@ -3,60 +3,69 @@ using System.Threading.Tasks.Sources;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// An allocation-free auto-reset event for one waiter. Several calls of <see cref="Set"/> before a wait count as one. The waiter resumes on
-/// the loop, or without one in the thread pool, and never inline.
+/// An allocation-free auto-reset event for one waiter. All calls of <see cref="Set"/> before the waiter resumes count as one. It resumes on
+/// the loop, or without one in <see cref="NodePools.Clients"/>, and never inline or in a captured context.
 /// </summary>
+/// <remarks>The framework's ManualResetValueTaskSourceCore would pass a waiter that races with the signal to the runtime's pool.</remarks>
 public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;
     private const int Signaled = 1;
     private const int Waiting = 2;
 
-    private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = loop is null };
+    private (Action<object?> Resume, object? State) _waiter;
     private int _state;
 
-    /// <summary>What is posted in the signal's place. It must execute the signal. Only the waiter sets it, between its waits.</summary>
-    public SocketTransfer? Transfer { get; set; }
+    /// <summary>Waits for a task that another thread completes, without the runtime's pool. The caller looks at its outcome.</summary>
+    public static ValueTask AfterAsync(Task task)
+    {
+        var done = new AsyncSignal();
+        task.ContinueWith(_ => done.Set(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        return done.WaitAsync();
+    }
 
     public void Set()
     {
-        while (true)
-        {
-            switch (Volatile.Read(ref _state))
-            {
-                case Signaled:
-                    return;
-                case Idle:
-                    if (Interlocked.CompareExchange(ref _state, Signaled, Idle) == Idle) return;
-                    break;
-                default:
-                    if (Interlocked.CompareExchange(ref _state, Idle, Waiting) != Waiting) break;
-                    if (loop is null) _core.SetResult(true);
-                    else if (isUrgent) loop.PostUrgent(this);
-                    else loop.Post((IThreadPoolWorkItem?)Transfer ?? this);
-                    return;
-            }
-        }
+        // A signal that is set already is written too. A mere load could pass the caller's earlier store, and the waiter would miss that.
+        if (Interlocked.Exchange(ref _state, Signaled) == Waiting) Post();
     }
 
     public ValueTask WaitAsync() => TryBeginWait(out short token) ? new ValueTask(this, token) : ValueTask.CompletedTask;
 
-    /// <summary>Returns false, and resets the signal, if it is set.</summary>
+    /// <summary>Returns false, and resets the signal, if it is set. Otherwise <see cref="GetResult"/> ends the wait.</summary>
     public bool TryBeginWait(out short token)
     {
-        _core.Reset();
-        token = _core.Version;
-        if (Interlocked.CompareExchange(ref _state, Waiting, Idle) == Idle) return true;
-        Interlocked.Exchange(ref _state, Idle);
-        return false;
+        token = 0;
+        return Interlocked.Exchange(ref _state, Idle) != Signaled;
     }
 
-    public ValueTaskSourceStatus GetStatus(short token) => _core.GetStatus(token);
+    public ValueTaskSourceStatus GetStatus(short token) =>
+        Volatile.Read(ref _state) == Signaled ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Pending;
 
-    public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _core.OnCompleted(continuation, state, token, flags);
+    public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
+    {
+        _waiter = (continuation, state);
+        AwaitScope.AtEnd(static signal => ((AsyncSignal)signal).Arm(), this);
+    }
 
-    void IValueTaskSource.GetResult(short token) => _core.GetResult(token);
+    public void GetResult(short token) => Interlocked.Exchange(ref _state, Idle);
 
-    void IThreadPoolWorkItem.Execute() => _core.SetResult(true);
+    void IThreadPoolWorkItem.Execute()
+    {
+        var (resume, state) = _waiter;
+        _waiter = default;
+        AwaitScope.Run(resume, state);
+    }
+
+    private void Arm()
+    {
+        if (Interlocked.CompareExchange(ref _state, Waiting, Idle) != Idle) Post();
+    }
+
+    private void Post()
+    {
+        if (loop is null) NodePools.Clients.Post(this);
+        else if (isUrgent) loop.PostUrgent(this);
+        else loop.Post(this);
+    }
 }

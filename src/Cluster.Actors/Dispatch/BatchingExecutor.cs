@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Dispatch;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Dispatch;
 
@@ -24,6 +25,7 @@ public sealed class BatchingExecutor : ExecutorService
 
     private readonly Lock _gate = new();
     private readonly Queue<(IRunnable Turn, long At)> _turns = new();
+    private readonly WorkerPool _pool = NodePools.Create("remoting");
     private readonly Worker _onLoop;
     private readonly Worker _inPool;
     private int _workers;
@@ -46,7 +48,7 @@ public sealed class BatchingExecutor : ExecutorService
         Request(loop);
     }
 
-    /// <summary>It owns no threads.</summary>
+    /// <summary>Idle threads end by themselves.</summary>
     public override void Shutdown()
     {
     }
@@ -60,7 +62,8 @@ public sealed class BatchingExecutor : ExecutorService
         }
 
         long until = Stopwatch.GetTimestamp() + Quantum;
-        for (bool mustLeave = false; TakeOrLeave(mustLeave) is { } turn; mustLeave = Stopwatch.GetTimestamp() > until) turn.Run();
+        for (bool mustLeave = false; TakeOrLeave(mustLeave) is { } turn; mustLeave = Stopwatch.GetTimestamp() > until)
+            AwaitScope.Run(static turn => ((IRunnable)turn!).Run(), turn);
     }
 
     private IRunnable? TakeOrLeave(bool mustLeave)
@@ -79,7 +82,7 @@ public sealed class BatchingExecutor : ExecutorService
 
     private void Request(WorkLoop? loop)
     {
-        if (loop is null) ThreadPool.UnsafeQueueUserWorkItem(_inPool, preferLocal: false);
+        if (loop is null) _pool.Post(_inPool);
         else loop.PostUrgent(_onLoop);
     }
 

@@ -21,8 +21,8 @@ public sealed class EventLoop : WorkLoop, IDisposable
     /// <summary>Readers, actors and writers. What they post waits for the next poll.</summary>
     private const int GenerationsPerPass = 3;
 
-    /// <summary>Only a slow script or a large value makes a shard's turn this long.</summary>
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromMilliseconds(50);
+    /// <summary>A piece of work that is older is watched, at this interval.</summary>
+    internal static readonly TimeSpan LateAfter = TimeSpan.FromMilliseconds(20);
 
     /// <summary>After 1 ms of turns in one pass, the further ones run on other cores.</summary>
     private static readonly long TurnTicksMax = Stopwatch.Frequency / 1000;
@@ -36,7 +36,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private readonly Epoll _epoll = new();
     private readonly ConcurrentDictionary<long, IPolledSocket> _sockets = new();
     private readonly ConcurrentQueue<(IThreadPoolWorkItem Work, Kind Kind)> _posted = new();
-    private readonly OverflowThread _overflow = new();
+    private readonly StallWatch _watch = new();
     private long _lastKey = Epoll.WakeKey;
     private int _isAsleep;
     private int _mustRenew;
@@ -47,12 +47,15 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private long _running;
 
     private long _runningSince;
+    private volatile string _threadFile = "";
+
+    /// <summary>The last piece of work for which a successor was started.</summary>
+    private long _replaced;
 
     // The owner's fields.
     private readonly Queue<(IThreadPoolWorkItem Work, Kind Kind)> _urgent = new();
     private readonly Queue<IThreadPoolWorkItem> _clients = new();
     private readonly Queue<IThreadPoolWorkItem> _deferred = new();
-    private TransferBatch? _transfers;
     private long _deferredAt;
     private long _turnTicks;
     private long _pieces;
@@ -74,6 +77,8 @@ public sealed class EventLoop : WorkLoop, IDisposable
     }
 
     public override bool HasOtherWork => _clients.Count > 0 || !_posted.IsEmpty;
+
+    internal bool IsLate => Volatile.Read(ref _running) != 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _runningSince)) >= LateAfter;
 
     private bool HasReady => _urgent.Count + _clients.Count > 0;
 
@@ -109,7 +114,11 @@ public sealed class EventLoop : WorkLoop, IDisposable
     public void ReplaceIfStuck()
     {
         long piece = Volatile.Read(ref _running);
-        if (piece != 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _runningSince)) >= StuckAfter) TryStartThread(replaced: piece);
+        if (piece == 0 || !IsLate) return;
+        lock (_watch)
+        {
+            if (piece != _replaced && _watch.IsStuck(piece, StallWatch.Look(_threadFile)) && TryStartThread(piece)) _replaced = piece;
+        }
     }
 
     /// <summary>Any thread. The loop moves to a new thread, which frees what libraries keep for the old one.</summary>
@@ -119,7 +128,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
         if (Interlocked.Exchange(ref _isAsleep, 0) == 1) Wake();
     }
 
-    /// <summary>Work that is posted later runs on the thread pool.</summary>
+    /// <summary>Work that is posted later runs in a pool.</summary>
     public void Dispose()
     {
         _isStopping = true;
@@ -147,13 +156,13 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         _posted.Enqueue((work, kind));
         if (Interlocked.Exchange(ref _isAsleep, 0) == 1) Wake();
-        if (_hasEnded) PassToThreadPool();
+        if (_hasEnded) PassToPool();
     }
 
     private void Run(long replaced)
     {
         if (replaced != 0 && !TryClaim(replaced)) return;
-        Current = this;
+        (Current, _threadFile) = (this, StallWatch.FileOfThisThread());
         while (!_isStopping)
             if (!TryPass() || (Interlocked.Exchange(ref _mustRenew, 0) == 1 && TryStartThread())) return;
 
@@ -162,8 +171,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
         while (_clients.TryDequeue(out var work) || _deferred.TryDequeue(out work)) _posted.Enqueue((work, Kind.Client));
         _hasEnded = true;
         Interlocked.MemoryBarrier();
-        PassToThreadPool();
-        _transfers?.Dispose();
+        PassToPool();
         _epoll.Dispose();
     }
 
@@ -200,35 +208,18 @@ public sealed class EventLoop : WorkLoop, IDisposable
         long now = Stopwatch.GetTimestamp(), until = now + ClientTicksMax;
         while (_clients.TryDequeue(out var work))
         {
-            if (work is SocketTransfer { Result: SocketTransfer.NotMade } first && _clients.Count > 0) TransferFrom(first);
             if (!TryRun(work, now)) return false;
             if ((now = Stopwatch.GetTimestamp()) > until) break;
-            // Writers have posted their sends.
-            if (_clients.Count == 0) TakePosted();
         }
 
         return true;
-    }
-
-    /// <summary>Makes the calls of that transfer and of those that are close behind it.</summary>
-    private void TransferFrom(SocketTransfer first)
-    {
-        (_transfers ??= new TransferBatch(triesRing: true)).Add(first);
-        int seen = 0;
-        foreach (var work in _clients)
-        {
-            if (_transfers.IsFull || ++seen > 2 * IoRing.CallsMax) break;
-            if (work is SocketTransfer { Result: SocketTransfer.NotMade } next) _transfers.Add(next);
-        }
-
-        _transfers.Run();
     }
 
     private bool TryRunTurn(IThreadPoolWorkItem turn)
     {
         if (_turnTicks > TurnTicksMax)
         {
-            if (!_overflow.TryRun(turn)) ThreadPool.UnsafeQueueUserWorkItem(turn, preferLocal: false);
+            NodePools.Shards.Post(turn);
             return true;
         }
 
@@ -280,8 +271,8 @@ public sealed class EventLoop : WorkLoop, IDisposable
         }
     }
 
-    private void PassToThreadPool()
+    private void PassToPool()
     {
-        while (_posted.TryDequeue(out var item)) ThreadPool.UnsafeQueueUserWorkItem(item.Work, preferLocal: false);
+        while (_posted.TryDequeue(out var item)) NodePools.Shards.Post(item.Work);
     }
 }

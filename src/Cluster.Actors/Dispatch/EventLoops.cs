@@ -8,13 +8,20 @@ public static class EventLoops
 
     private static readonly Lock Gate = new();
     private static readonly HashSet<Lease> Leases = [];
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
+    private static ITimer? _watch;
     private static uint _next;
 
     /// <summary>Keeps the loops available until the result is disposed.</summary>
     public static IDisposable Acquire()
     {
         var lease = new Lease();
-        lock (Gate) Leases.Add(lease);
+        lock (Gate)
+        {
+            _watch ??= ThreadTimers.OfSystem.CreateTimer(static _ => ReplaceStuck(), null, WatchInterval, WatchInterval);
+            Leases.Add(lease);
+        }
+
         return lease;
     }
 
@@ -35,10 +42,11 @@ public static class EventLoops
     /// <summary>Always the same loop for the calling thread. Null if that has not started.</summary>
     public static EventLoop? OfThread() => Volatile.Read(ref Loops[Environment.CurrentManagedThreadId % Loops.Length]);
 
-    /// <summary>A node calls it several times a second. Nothing should hold a loop, but heartbeats must not depend on that.</summary>
+    /// <summary>A timer calls it several times a second. Nothing should hold a loop, but heartbeats must not depend on that.</summary>
     public static void ReplaceStuck()
     {
         foreach (var loop in Loops) loop?.ReplaceIfStuck();
+        if (Array.Exists(Loops, static loop => loop is { IsLate: true })) _watch?.Change(EventLoop.LateAfter, WatchInterval);
     }
 
     /// <summary>After an ActorSystem has ended. Remoting's caches per thread would keep it in memory while the thread lives.</summary>
@@ -54,6 +62,7 @@ public static class EventLoops
             lock (Gate)
             {
                 if (!Leases.Remove(this) || Leases.Count > 0) return;
+                Interlocked.Exchange(ref _watch, null)?.Dispose();
                 for (int i = 0; i < Loops.Length; i++) Interlocked.Exchange(ref Loops[i], null)?.Dispose();
             }
         }

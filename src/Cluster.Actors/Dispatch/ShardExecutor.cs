@@ -3,8 +3,8 @@ using Akka.Dispatch;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// Runs a shard's turn where it was woken: on that <see cref="WorkLoop"/>, or in the thread pool. A disk thread wakes it on a loop, because
-/// replies and acknowledgements follow. A shard that keeps an <see cref="OverflowThread"/> busy stays there.
+/// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it. Disk threads and timers wake it on a loop too, because replies and
+/// frames follow. Work that is too large for a loop wakes it in the shards' pool.
 /// </summary>
 public sealed class ShardExecutor(string id) : ExecutorService(id)
 {
@@ -12,9 +12,9 @@ public sealed class ShardExecutor(string id) : ExecutorService(id)
 
     public override void Execute(IRunnable run)
     {
-        if (OverflowThread.TryRepeat(run)) return;
-        if ((WorkLoop.Current ?? (Thread.CurrentThread.IsThreadPoolThread ? null : EventLoops.OfThread())) is { } loop) loop.PostTurn(run);
-        else ThreadPool.UnsafeQueueUserWorkItem(run, preferLocal: true);
+        bool staysOffLoops = NodePools.Shards.IsCurrent || NodePools.Clients.IsCurrent || Thread.CurrentThread.IsThreadPoolThread;
+        if ((WorkLoop.Current ?? (staysOffLoops ? null : EventLoops.OfThread())) is { } loop) loop.PostTurn(run);
+        else NodePools.Shards.Post(run);
     }
 
     /// <summary>It owns no threads.</summary>

@@ -16,14 +16,14 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly Lock _gate = new();
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
     private PriorityQueue<Job, (long Due, long Order)> _jobs = new();
     private long _order;
     private int _sweepAt = SweepAtMin;
-    private bool _isRunning;
     private bool _isDisposed;
 
-    public TicklessScheduler(Config scheduler, ILoggingAdapter log) : base(scheduler, log) => _timer = new Timer(_ => RunDue());
+    public TicklessScheduler(Config scheduler, ILoggingAdapter log) : base(scheduler, log) =>
+        _timer = ThreadTimers.OfSystem.CreateTimer(_ => RunDue(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 
     public override TimeSpan MonotonicClock => Stopwatch.GetElapsedTime(_started);
 
@@ -75,7 +75,7 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
 
             var job = new Job(action, Bounded(interval), cancelable);
             _jobs.Enqueue(job, (MonotonicClock.Ticks + Bounded(initialDelay), _order++));
-            if (!_isRunning && ReferenceEquals(_jobs.Peek(), job)) SetTimer();
+            if (ReferenceEquals(_jobs.Peek(), job)) SetTimer();
         }
     }
 
@@ -83,12 +83,6 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
 
     private void RunDue()
     {
-        lock (_gate)
-        {
-            if (_isRunning) return;
-            _isRunning = true;
-        }
-
         while (TakeDue() is { } job) Run(job);
     }
 
@@ -105,7 +99,6 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
                 return job;
             }
 
-            _isRunning = false;
             SetTimer();
             return null;
         }
@@ -124,8 +117,7 @@ public sealed class TicklessScheduler : SchedulerBase, IDisposable
     private void SetTimer()
     {
         if (!_jobs.TryPeek(out _, out var at)) return;
-        long milliseconds = (at.Due - MonotonicClock.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
-        _timer.Change(Math.Clamp(milliseconds, 0, int.MaxValue), Timeout.Infinite);
+        _timer.Change(TimeSpan.FromTicks(Math.Max(0, at.Due - MonotonicClock.Ticks)), Timeout.InfiniteTimeSpan);
     }
 
     private void Run(Job job)

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>A thread that runs short pieces of work for many connections. Nothing may block on it.</summary>
@@ -21,12 +19,16 @@ public abstract class WorkLoop
     /// <summary>A hint for the running work: that of other clients waits behind it.</summary>
     public abstract bool HasOtherWork { get; }
 
-    /// <summary>Continues in the thread pool if the caller is on a loop. Work that may take long does this first.</summary>
-    public static ConfiguredTaskAwaitable LeaveAsync() => LeaveIf(Current is not null);
+    /// <summary>Continues in the clients' pool if the caller is on a loop. Work that may take long does this first.</summary>
+    internal static ClientPoolSwitch LeaveAsync() => new(Current is not null);
 
-    /// <summary>Before a step that handles these bytes. Work that exceeds its budget continues in the thread pool.</summary>
-    public static ConfiguredTaskAwaitable SpendAsync(long bytes) =>
-        LeaveIf(Current is { } loop && (loop._spentBytes += Math.Max(bytes, StepBytes)) > BudgetBytes);
+    /// <summary>
+    /// Before a step that handles these bytes. Work that exceeds its budget continues in the clients' pool. There it lets others go first
+    /// that lack a thread.
+    /// </summary>
+    internal static ClientPoolSwitch SpendAsync(long bytes) => new(Current is { } loop
+        ? (loop._spentBytes += Math.Max(bytes, StepBytes)) > BudgetBytes
+        : NodePools.Clients is { IsCurrent: true, HasBacklog: true });
 
     /// <summary>Any thread. For a client's work, which runs behind that of the other clients.</summary>
     public abstract void Post(IThreadPoolWorkItem work);
@@ -45,7 +47,4 @@ public abstract class WorkLoop
         _spentBytes = 0;
         work.Execute();
     }
-
-    private static ConfiguredTaskAwaitable LeaveIf(bool leaves) =>
-        Task.CompletedTask.ConfigureAwait(leaves ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
 }

@@ -13,6 +13,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// The akka.cluster.downing-provider-class. Only the meta shard's leader downs unreachable members, after confirming its quorum. So a
 /// minority downs no node, not even itself, and two sides never down each other. A member that the leader itself reaches is not downed:
 /// Akka reports both ends of a cut link as unreachable, and a new ActorSystem would mend neither.
+/// Nor is one downed while it is in nobody's way. If it was only cut off, it returns with its ActorSystem.
 /// </summary>
 public sealed class MetaQuorumDowningProvider : IDowningProvider
 {
@@ -66,6 +67,10 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
             ? detector.IsAvailable(member)
             : topology is not null && topology.Content.Nodes.Any(node => node.Remote == member.ToString() && topology.Hears(node.Id));
 
+    /// <summary>Akka completes no join, leave or removal while a member is unreachable. An abandoned address never answers again.</summary>
+    internal static bool IsInTheWay(Address member, IEnumerable<MemberStatus> statuses, TopologySnapshot? topology) =>
+        statuses.Any(status => status != MemberStatus.Up) || topology?.Content.Nodes.Any(node => node.Remote == member.ToString()) != true;
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -96,9 +101,8 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         foreach (var member in unreachable)
         {
             known.Add(member.UniqueAddress);
-            if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)) _unreachableSince[member.UniqueAddress] = since = now;
-            due |= member.Status is not (MemberStatus.Down or MemberStatus.Removed)
-                && now - since >= node.Membership.DownAfter.TotalMilliseconds;
+            _unreachableSince.TryAdd(member.UniqueAddress, now);
+            due |= IsDue(member, node, now);
         }
 
         foreach (var member in _unreachableSince.Keys.ToArray())
@@ -117,7 +121,7 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         {
             if (_sparedSince.TryAdd(member, now) || now - _sparedSince[member] < downAfter.TotalMilliseconds) continue;
             _sparedSince[member] = long.MaxValue;
-            _log.Info("member {0} stays in the Akka cluster: another node cannot reach it, but this one can", member.Address);
+            _log.Info("member {Address} stays in the Akka cluster: another node cannot reach it, but this one can", member.Address);
         }
     }
 
@@ -128,15 +132,17 @@ internal sealed class DowningActor : UntypedActor, IWithTimers
         var cluster = AkkaCluster.Get(Context.System);
         foreach (var member in Unreachable(cluster, node))
         {
-            if (member.Status is MemberStatus.Down or MemberStatus.Removed) continue;
-            if (!_unreachableSince.TryGetValue(member.UniqueAddress, out long since)
-                || now - since < node.Membership.DownAfter.TotalMilliseconds)
-                continue;
-            _log.Warning("member {0} was unreachable for {1:F1} s: the meta shard's quorum removes it from the Akka cluster",
-                member.Address, (now - since) / 1000.0);
+            if (!IsDue(member, node, now)) continue;
+            _log.Warning("member {Address} was unreachable for {Seconds:F1} s: the meta shard's quorum removes it from the Akka cluster",
+                member.Address, (now - _unreachableSince[member.UniqueAddress]) / 1000.0);
             cluster.Down(member.Address);
         }
     }
+
+    private bool IsDue(Member member, NodeContext node, long now) =>
+        member.Status is not (MemberStatus.Down or MemberStatus.Removed)
+        && _unreachableSince.TryGetValue(member.UniqueAddress, out long since) && now - since >= node.Membership.DownAfter.TotalMilliseconds
+        && IsInTheWay(member.Address, AkkaCluster.Get(Context.System).State.Members.Select(other => other.Status), node.Topology);
 
     private static IEnumerable<Member> Unreachable(AkkaCluster cluster, NodeContext node) =>
         cluster.State.Unreachable.Where(member => !Reaches(member.Address, cluster.FailureDetector, node.Topology));

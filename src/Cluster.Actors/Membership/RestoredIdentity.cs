@@ -13,6 +13,7 @@ namespace Cluster.Actors.Membership;
 /// <summary>
 /// Turns restored shards into a new single-node cluster that is independent of the old one. The node becomes each shard's only voter with
 /// an unused incarnation, replication slots are dropped, and the meta shard gets a first topology.
+/// The users and settings are kept, so that the data is as well protected as it was.
 /// Client sessions are kept: a retried write gets its original reply if it was restored, and is applied otherwise.
 /// </summary>
 public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
@@ -21,6 +22,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
     private const int ReplicasDefault = 3;
 
     private int? _replicas;
+    private SharedConfig? _sharedConfig;
 
     /// <summary>
     /// The new cluster has no other nodes, so it starts at the highest level. Every level reads what lower ones archived.
@@ -65,7 +67,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                     + $"bring back cluster-*.info and the objects from shard-{cluster.ShardCount} on, then restore to a new folder");
             }
 
-            _replicas = known.Replicas;
+            (_replicas, _sharedConfig) = (known.Replicas, known.SharedConfig);
             if (levels.RefusalOfOlder("this program", known.RequiredLevel) is { } otherLevel) throw new RestoreFolderException(otherLevel);
             if (known.ClusterId == cluster.Cluster)
             {
@@ -83,6 +85,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
             ?? (cluster.Settings.TryGetValue(ReplicasKey, out string? text) && int.TryParse(text, NumberStyles.None,
                 CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
-        return TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
+        var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
+        return first with { SharedConfig = _sharedConfig };
     }
 }

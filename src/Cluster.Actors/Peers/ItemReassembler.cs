@@ -12,17 +12,24 @@ internal sealed class ItemReassembler
 
     private sealed class Item(int total)
     {
-        public readonly byte[] Bytes = LargeArrays.Rent(total);
+        /// <summary>No receiver returns the array of an item that could have come whole.</summary>
+        public readonly byte[] Bytes =
+            total > PeerItem.WholeBytesMax ? LargeArrays.Rent(total) : GC.AllocateUninitializedArray<byte>(total);
 
         public int Total => total;
 
         public int Filled;
+
+        public void Drop()
+        {
+            if (total > PeerItem.WholeBytesMax) LargeArrays.Return(Bytes);
+        }
     }
 
     public void Clear()
     {
         if (_items.Count == 0) return;
-        foreach (var item in _items.Values) LargeArrays.Return(item.Bytes);
+        foreach (var item in _items.Values) item.Drop();
         _items.Clear();
     }
 
@@ -41,7 +48,8 @@ internal sealed class ItemReassembler
         if (offset == 0)
         {
             Drop((shard, kind));
-            _items.Add((shard, kind), new Item(total));
+            // Without memory the message is lost, as after a gap.
+            if (total <= LargeArrays.BytesMin || MemoryBudget.OfProcess.Expect(total)) _items.Add((shard, kind), new Item(total));
         }
 
         if (!_items.TryGetValue((shard, kind), out var item)) return default;
@@ -60,6 +68,6 @@ internal sealed class ItemReassembler
 
     private void Drop((int Shard, PeerItemKind Kind) key)
     {
-        if (_items.Remove(key, out var item)) LargeArrays.Return(item.Bytes);
+        if (_items.Remove(key, out var item)) item.Drop();
     }
 }

@@ -3,8 +3,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// The queue of messages sent in parts: one per shard at a time, round-robin. Small messages go between the parts, except forwards that
-/// follow a large one of the same shard, which must stay in order. Owned by the link's actor.
+/// The queue of messages sent in parts: one per shard and type at a time, round-robin. Small messages go between the parts, except
+/// forwards that follow a large one of the same shard, which must stay in order. Owned by the link's actor.
 /// </summary>
 internal sealed class LargeItems
 {
@@ -12,21 +12,24 @@ internal sealed class LargeItems
     private readonly Queue<Line> _turns = new();
     private readonly Dictionary<Line, LargeItem> _current = [];
 
-    /// <param name="GoesAhead">The queue holds arguments sent ahead of their batch. They delay no other message.</param>
-    private readonly record struct Line(int Shard, bool GoesAhead);
+    private readonly record struct Line(int Shard, Type Type);
 
     private readonly record struct Entry(IShardMessage Message, int Bytes);
 
     public bool IsEmpty => _turns.Count == 0;
 
+    /// <summary>The next chunk must wait for it.</summary>
+    public bool HasSnapshot { get; private set; }
+
     /// <summary>Whether the message has to be given to <see cref="Add"/>.</summary>
-    public bool Takes(int shard, IShardMessage message) =>
-        PeerItem.BytesOf(message) > PeerItem.WholeBytesMax
-            || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, GoesAhead: false)));
+    public bool Takes(int shard, IShardMessage message, int wholeBytesMax) =>
+        PeerItem.BytesOf(message) > wholeBytesMax
+            || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, typeof(ForwardRequest))));
 
     public void Add(int shard, IShardMessage message, int bytes)
     {
-        var line = new Line(shard, message is ArgumentsAhead);
+        var line = new Line(shard, message.GetType());
+        HasSnapshot |= message is SnapshotAnswer;
         if (!_lines.TryGetValue(line, out var waiting))
         {
             _lines.Add(line, waiting = new Queue<Entry>());
@@ -45,7 +48,7 @@ internal sealed class LargeItems
         shard = line.Shard;
         if (_current.TryGetValue(line, out var item)) return item;
         var message = _lines[line].Peek().Message;
-        if (PeerItem.BytesOf(message) <= PeerItem.WholeBytesMax) return null;
+        if (PeerItem.BytesOf(message) <= PeerItem.PartBytesMax) return null;
         _current.Add(line, item = new LargeItem(message));
         return item;
     }
@@ -90,12 +93,13 @@ internal sealed class LargeItems
 
         _lines.Clear();
         _turns.Clear();
+        HasSnapshot = false;
     }
 
     private void EndTurn(Line line)
     {
         _turns.Dequeue();
         if (_lines[line].Count > 0) _turns.Enqueue(line);
-        else _lines.Remove(line);
+        else if (_lines.Remove(line) && line.Type == typeof(SnapshotAnswer)) HasSnapshot = false;
     }
 }

@@ -9,12 +9,13 @@ namespace Cluster.Actors.Peers;
 /// <summary>
 /// A link's thread-safe, bounded input queue. One cached message wakes the link's actor when the queue becomes non-empty, so messages need
 /// no envelope and are batched into frames.
-/// There are three ordered lanes. Small urgent messages overtake records and client commands; otherwise a 64 MiB value in transit would
-/// make a leader look dead. Snapshot chunks have the lowest priority.
+/// There are four ordered lanes. Small urgent messages overtake records and client commands; otherwise a 64 MiB value in transit would
+/// make a leader look dead. Records and commands take turns. Snapshot chunks have the lowest priority.
 /// </summary>
 internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPoolWorkItem
 {
     private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _bulk = new();
+    private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _records = new();
     private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _urgent = new();
     private readonly ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> _snapshots = new();
     /// <summary>The byte limit for queued large messages, as a multiple of the limit for others.</summary>
@@ -24,6 +25,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     private long _largeBytes;
     private long _dropped;
     private int _woken;
+    private bool _recordsFirst;
 
     public IActorRef Link { get; } = link;
 
@@ -34,14 +36,19 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public bool IsWakePending => Volatile.Read(ref _woken) != 0;
 
-    public bool HasBulk => !_bulk.IsEmpty;
+    /// <summary>The peer of the present connection can read an <see cref="IRepairMessage"/>. For the link's actor.</summary>
+    public bool CarriesRepairs { get; set; }
+
+    public bool HasBulk => !_bulk.IsEmpty || !_records.IsEmpty;
 
     public void Put(int shard, IShardMessage message)
     {
         int bytes = PeerItem.BytesOf(message);
+        var lane = message is SnapshotAnswer ? _snapshots : IsUrgent(message) ? _urgent : message is PullAnswerMessage ? _records : _bulk;
         // Large messages have their own budget, so they cannot block heartbeats and votes. If any budget is left, a message is accepted
         // whatever its size; otherwise it could never be sent.
         long limit = IsLarge(bytes) ? LargeShare * waitingBytesMax : waitingBytesMax;
+        if (lane == _urgent || lane == _records) limit += limit / (lane == _urgent ? 4 : 8); // commands cannot crowd them out
         if (Interlocked.Add(ref CounterOf(bytes), bytes) - bytes > limit)
         {
             Interlocked.Add(ref CounterOf(bytes), -bytes);
@@ -49,7 +56,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
             return;
         }
 
-        (message is SnapshotAnswer ? _snapshots : IsUrgent(message) ? _urgent : _bulk).Enqueue((shard, message, bytes));
+        lane.Enqueue((shard, message, bytes));
         Wake();
     }
 
@@ -57,7 +64,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     {
         if (Interlocked.Exchange(ref _woken, 1) != 0) return;
         if (WorkLoop.Current is { } loop) loop.Defer(this);
-        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        else NodePools.Shards.Post(this);
     }
 
     /// <summary>Wakes the link after the sockets and clients that are already runnable, so that their messages share its frame.</summary>
@@ -71,9 +78,14 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     /// <summary>
     /// Transfers a message to the caller. Its <paramref name="bytes"/> stop counting against the limit unless passed to <see cref="Keep"/>.
     /// </summary>
-    public bool TryTakeBulk(out int shard, out IShardMessage message, out int bytes) => TryTake(_bulk, out shard, out message, out bytes);
+    public bool TryTakeBulk(out int shard, out IShardMessage message, out int bytes)
+    {
+        _recordsFirst = !_recordsFirst || _bulk.IsEmpty;
+        return TryTake(_recordsFirst && !_records.IsEmpty ? _records : _bulk, out shard, out message, out bytes);
+    }
 
-    public bool TryTakeSnapshot(out int shard, out IShardMessage message) => TryTake(_snapshots, out shard, out message, out _);
+    public bool TryTakeSnapshot(out int shard, out IShardMessage message, out int bytes) =>
+        TryTake(_snapshots, out shard, out message, out bytes);
 
     /// <summary>Keeps counting a dequeued message against the limit until <see cref="Done"/>.</summary>
     public void Keep(int bytes) => Interlocked.Add(ref CounterOf(bytes), bytes);
@@ -84,16 +96,17 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     private ref long CounterOf(int bytes) => ref IsLarge(bytes) ? ref _largeBytes : ref _waitingBytes;
 
-    private static bool IsUrgent(IShardMessage message) =>
+    public static bool IsUrgent(IShardMessage message) =>
         message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest
-            or PullAnswerMessage { Bytes: null };
+            or ReplicaStatusMessage or RollCallMessage or PullAnswerMessage { Bytes: null } or StreamPiece { IsUrgent: true };
 
     private bool TryTake(
         ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)
     {
-        if (from.TryDequeue(out var item))
+        while (from.TryDequeue(out var item))
         {
             Done(item.Bytes);
+            if (!CarriesRepairs && item.Message is IRepairMessage) continue;
             (shard, message, bytes) = item;
             return true;
         }
@@ -104,7 +117,8 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public void DropAll()
     {
-        while (TryTakeUrgent(out _, out var message) || TryTakeBulk(out _, out message, out _) || TryTakeSnapshot(out _, out message))
+        while (TryTakeUrgent(out _, out var message) || TryTakeBulk(out _, out message, out _)
+            || TryTakeSnapshot(out _, out message, out _))
             Drop(message);
     }
 

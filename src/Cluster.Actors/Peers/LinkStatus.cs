@@ -21,6 +21,8 @@ public sealed class LinkStatus(Guid node)
 
     public Guid Node { get; } = node;
 
+    internal PeerRequests Requests { get; init; } = new(static _ => false);
+
     public bool Connected { get => _connected; internal set => _connected = value; }
 
     public long FramesSent => Interlocked.Read(ref _framesSent);
@@ -66,6 +68,7 @@ public sealed class LinkStatus(Guid node)
     {
         Interlocked.Increment(ref _lost);
         _connected = false;
+        Requests.Lost();
     }
 
     internal void Sent(int bytes)
@@ -89,5 +92,12 @@ public sealed class LinkDirectory
 
     public ICollection<LinkStatus> All => _links.Values;
 
-    internal LinkStatus Of(Guid node) => _links.GetOrAdd(node, static node => new LinkStatus(node));
+    /// <summary>Takes over the streams that peers open. It must not block, and returns false to refuse one.</summary>
+    internal Func<RequestStream, bool>? Accept { get; set; }
+
+    /// <summary>Null for a node to which this one has never tried to link.</summary>
+    internal PeerRequests? RequestsTo(Guid node) => _links.GetValueOrDefault(node)?.Requests;
+
+    internal LinkStatus Of(Guid node) =>
+        _links.GetOrAdd(node, _ => new LinkStatus(node) { Requests = new(stream => Accept?.Invoke(stream) == true) });
 }

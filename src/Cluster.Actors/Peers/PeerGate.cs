@@ -87,7 +87,7 @@ public sealed class PeerGate : UntypedActor
         }
 
         if (reason != HelloRefusal.Unknown && IsNews(hello.FromNode, text))
-            _log.Warning("rejected a link from {0} ({1}): {2}", hello.FromName, hello.FromNode, text);
+            _log.Warning("rejected a link from {Node} ({NodeId}): {Cause}", hello.FromName, hello.FromNode, text);
         Sender.Tell(new HelloRefused(reason.Value, text, hello.Attempt), Self);
     }
 

@@ -15,7 +15,7 @@ internal static partial class PeerItem
     {
         switch (message)
         {
-            case ForwardRequest request:
+            case ForwardRequest { WithoutArguments: false } request:
                 WriteFields(request, to);
                 tail = request.Batch.ArgumentBytes;
                 int commands = request.Batch.EncodedCommandsBytes - tail;

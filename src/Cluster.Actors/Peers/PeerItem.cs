@@ -41,6 +41,12 @@ public enum PeerItemKind : byte
     /// <summary>Link-level: a piece of the stream between the nodes' brokers, and an acknowledgement.</summary>
     BrokerStream = 22,
 
+    /// <summary>Link-level: a piece of a request between the nodes, or of its reply.</summary>
+    StreamPiece = 23,
+
+    Repair = 30,
+    RollCall = 40,
+
     /// <summary>A piece of an item that is too large for one frame: u8 kind, i32 bytes of the whole, i32 offset, bytes.</summary>
     Part = 255,
 }
@@ -71,8 +77,11 @@ internal static partial class PeerItem
         ArgumentsAhead ahead => ahead.Batch?.ArgumentBytes ?? ahead.Bytes.Length,
         ForwardReply reply => reply.Batch?.EncodedRepliesBytes ?? 0,
         SnapshotAnswer answer => answer.Chunk?.Length ?? 0,
+        RepairReply repair => repair.Answer.Copies.Length,
+        RollCallMessage roll => (roll.Electorate.Length + roll.Nodes.Length) * 24,
         WaitersWoken woken => woken.Ids.Length * sizeof(long),
         WaitersLeft left => left.Ids.Length * sizeof(long),
+        StreamPiece piece => piece.Bytes.Length,
         _ => 0,
     };
 
@@ -80,6 +89,7 @@ internal static partial class PeerItem
     {
         switch (message)
         {
+            case StreamPiece piece: return piece.Write(to);
             case Pull pull:
                 Write(pull, to);
                 return PeerItemKind.Pull;
@@ -103,6 +113,9 @@ internal static partial class PeerItem
             case TimeoutNow order:
                 to.I64(order.Term.Value);
                 return PeerItemKind.TimeoutNow;
+            case RollCallMessage roll:
+                roll.Write(to);
+                return PeerItemKind.RollCall;
             case NotAMemberMessage removed:
                 to.I64(removed.ConfigurationLsn);
                 to.I64(removed.LastIncarnation);
@@ -133,6 +146,9 @@ internal static partial class PeerItem
             case SnapshotAnswer answer:
                 SnapshotItems.Write(answer, to);
                 return PeerItemKind.SnapshotAnswer;
+            case IRepairMessage repair:
+                RepairItems.Write(repair, to);
+                return PeerItemKind.Repair;
             case WaitersWoken woken:
                 WaiterIds.Write(woken.Ids, to);
                 return PeerItemKind.WaitersWoken;
@@ -162,11 +178,13 @@ internal static partial class PeerItem
             PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()) },
             PeerItemKind.ForwardRequest => ReadForwardRequest(ref from, withoutArguments: false),
             PeerItemKind.ForwardRequestWithoutArguments => ReadForwardRequest(ref from, withoutArguments: true),
+            PeerItemKind.RollCall => RollCallMessage.Read(ref from),
             PeerItemKind.NotAMember => new NotAMemberMessage(from.I64(), from.I64()),
             PeerItemKind.ForwardReply => ReadForwardReply(ref from),
             PeerItemKind.ReplicaStatus => ReadStatus(ref from),
             PeerItemKind.SnapshotRequest => SnapshotItems.ReadRequest(ref from),
             PeerItemKind.SnapshotAnswer => SnapshotItems.ReadAnswer(ref from),
+            PeerItemKind.Repair => RepairItems.Read(ref from),
             PeerItemKind.WaitersWoken => new WaitersWoken(WaiterIds.Read(ref from)),
             PeerItemKind.WaitersLeft => new WaitersLeft(WaiterIds.Read(ref from)),
             _ => throw new WireFormatException($"unknown item kind {(byte)kind}"),

@@ -10,14 +10,15 @@ public sealed partial class PeerLink
 
     private void ReachBroker()
     {
+        _status.Requests.Reached(piece => _port.Put(0, piece));
         if (_hasBroker) _peerBroker.Reached();
         else _peerBroker.Lost();
     }
 
     /// <summary>They go before the shards' messages, so an invalidation is not overtaken by the reply to its write.</summary>
-    private void AppendBrokerItems()
+    private void AppendBrokerItems(long inFlightBytesMax)
     {
-        while (WindowIsOpen)
+        while (InFlightBytes < inFlightBytesMax)
         {
             int itemAt = _out.Length;
             _out.U8((byte)PeerItemKind.BrokerStream);

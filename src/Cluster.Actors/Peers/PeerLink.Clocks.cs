@@ -20,7 +20,10 @@ public sealed partial class PeerLink
     private void NotePeerLevels(FeatureRange? levels)
     {
         _exchangesReadings = levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords;
+        _port.CarriesRepairs = levels?.Highest >= FeatureLevels.PeerRequests && _settings.Levels.Highest >= FeatureLevels.PeerRequests;
         _readingDueAt = 0;
+        _window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Highest >= FeatureLevels.PeerRequests);
+        _status.Requests.IsOlder = Math.Min(levels?.Highest ?? 0, _settings.Levels.Highest) < FeatureLevels.PeerRequests;
         _hasBroker = levels?.Highest >= FeatureLevels.Collections && _settings.Levels.Highest >= FeatureLevels.Collections;
     }
 
@@ -71,8 +74,8 @@ public sealed partial class PeerLink
     {
         _slowReadings = roundTrip > _settings.HeartbeatInterval ? _slowReadings + 1 : 0;
         if (_slowReadings != SlowReadingsMax) return;
-        _log.Warning(
-            "a round trip to {0} takes {1:F0} ms, too long for replication: set cluster.election-timeout to {2:F0}s or more on all nodes",
+        _log.Warning("a round trip to {Node} takes {Millis:F0} ms, too long for replication: "
+            + "set cluster.election-timeout to {Seconds:F0}s or more on all nodes",
             _address.Name, roundTrip.TotalMilliseconds, Math.Ceiling(4 * roundTrip.TotalSeconds));
     }
 }

@@ -113,7 +113,7 @@ public sealed partial class PeerLink
         NotePeerLevels(message.Levels);
         if ((message.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(_address.Name, _settings.RequiredLevel()) is { } tooOld)
         {
-            if (_refusal != tooOld) _log.Error("no link with {0} ({1}): {2}", _address.Name, _address.Remote, tooOld);
+            if (_refusal != tooOld) _log.Error("no link with {Node} ({Address}): {Cause}", _address.Name, _address.Remote, tooOld);
             _refusal = tooOld;
             return;
         }
@@ -133,7 +133,8 @@ public sealed partial class PeerLink
     {
         if (message.Attempt != _attempt || _remote is not null) return;
         if (message.Reason == HelloRefusal.Unknown) return;
-        if (_refusal != message.Text) _log.Error("{0} ({1}) rejected the link: {2}", _address.Name, _address.Remote, message.Text);
+        if (_refusal != message.Text)
+            _log.Error("{Node} ({Address}) rejected the link: {Cause}", _address.Name, _address.Remote, message.Text);
         _refusal = message.Text;
     }
 

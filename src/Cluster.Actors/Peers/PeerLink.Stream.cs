@@ -14,6 +14,7 @@ public sealed partial class PeerLink
     private long _outStream;
     private long _outSent;
     private long _outConfirmed;
+    private LinkWindow _window;
     private bool _quietSinceTick = true;
 
     private readonly LargeItems _large = new();
@@ -37,6 +38,7 @@ public sealed partial class PeerLink
         _outStream = Random.Shared.NextInt64(1, long.MaxValue);
         _outSent = 0;
         _outConfirmed = 0;
+        _window.Reset();
         _outItems = 0;
         _large.DropAll(_port);
         _pieces.Clear();
@@ -57,10 +59,9 @@ public sealed partial class PeerLink
     /// <summary>A snapshot chunk is sent at least once in this many turns, so snapshots never starve.</summary>
     private const int TurnsPerSnapshot = 32;
 
-    /// <summary>Received bytes that trigger an acknowledgement, so that the peer's snapshot window need not wait for a heartbeat.</summary>
-    private const long UnconfirmedBytesMax = 512 << 10;
+    private long InFlightBytes => _outSent + _out.Length - PeerFrame.HeaderBytes - _outConfirmed;
 
-    private bool WindowIsOpen => _outSent - _outConfirmed < _settings.InFlightBytesMax;
+    private bool WindowIsOpen => InFlightBytes < _window.Bytes;
 
     /// <summary>
     /// Parts of large messages have their own window inside the main one. They delay small messages little and never starve.
@@ -82,7 +83,7 @@ public sealed partial class PeerLink
             return;
         }
 
-        AppendBrokerItems();
+        AppendBrokerItems(_window.Bytes);
         while (true)
         {
             if (UrgentWindowIsOpen && _port.TryTakeUrgent(out int shard, out var message))
@@ -115,13 +116,15 @@ public sealed partial class PeerLink
         }
 
         if (_outItems > 0) SendFrame();
+        if (InFlightBytes > LinkWindow.ConfirmBytes) _window.Sent(_outSent, _outConfirmed, _peers.Parked.Now);
     }
 
     private bool TryAppendSnapshot()
     {
-        if (!SnapshotWindowIsOpen || !_port.TryTakeSnapshot(out int shard, out var message)) return false;
+        if (!SnapshotWindowIsOpen || _large.HasSnapshot || !_port.TryTakeSnapshot(out int shard, out var message, out int bytes))
+            return false;
         _turnsWithoutSnapshot = 0;
-        AppendAndRelease(shard, message);
+        AppendBulk(shard, message, bytes);
         return true;
     }
 
@@ -130,7 +133,7 @@ public sealed partial class PeerLink
         try
         {
             // The reply may have been queued after this turn began.
-            if (message is ForwardReply) AppendBrokerItems();
+            if (message is ForwardReply) AppendBrokerItems(_settings.InFlightBytesMax);
             Append(shard, message);
         }
         finally
@@ -141,7 +144,7 @@ public sealed partial class PeerLink
 
     private void AppendBulk(int shard, IShardMessage message, int bytes)
     {
-        if (_large.Takes(shard, message))
+        if (_large.Takes(shard, message, _window.WholeBytesMax))
         {
             _port.Keep(bytes);
             _large.Add(shard, message, bytes);
@@ -176,6 +179,7 @@ public sealed partial class PeerLink
             return;
         }
 
+        if (item is { Kind: PeerItemKind.ForwardReply, Sent: 0 }) AppendBrokerItems(_settings.InFlightBytesMax);
         int offset = item.Sent;
         int piece = Math.Min(PeerItem.PartBytesMax, item.Length - offset);
         _out.U8((byte)PeerItemKind.Part);
@@ -250,18 +254,19 @@ public sealed partial class PeerLink
         }
         catch (WireFormatException damaged)
         {
-            _log.Error("dropped the rest of a frame from {0}: {1}", _address.Name, damaged.Message);
+            _log.Error("dropped the rest of a frame from {Node}: {Cause}", _address.Name, damaged.Message);
         }
 
         // Confirm without waiting for the heartbeat when the peer may be filling its window.
         _unconfirmedBytes += frame.Bytes.Length;
         if (!_port.IsWakePending) Pump();
-        if (_unconfirmedBytes >= UnconfirmedBytesMax || IsAskedForReading) SendFrame();
+        if (_unconfirmedBytes >= LinkWindow.ConfirmBytes || IsAskedForReading) SendFrame();
     }
 
     private void Confirmed(long bytes)
     {
         _outConfirmed = Math.Max(_outConfirmed, Math.Min(bytes, _outSent));
+        _window.Confirmed(_outConfirmed, _peers.Parked.Now);
         while (_pieces.TryPeek(out long end) && end <= _outConfirmed) _pieces.Dequeue();
     }
 
@@ -294,7 +299,8 @@ public sealed partial class PeerLink
             return;
         }
 
-        Deliver(shard, kind, body);
+        if (kind == PeerItemKind.StreamPiece) _status.Requests.Receive(StreamPiece.Read(body));
+        else Deliver(shard, kind, body);
     }
 
     private void Deliver(int shard, PeerItemKind kind, ReadOnlyMemory<byte> body)

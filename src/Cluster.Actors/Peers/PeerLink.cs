@@ -17,8 +17,8 @@ namespace Cluster.Actors.Peers;
 /// Invariants:
 /// P1 A message is released exactly once: when it is encoded or dropped.
 /// P2 Unacknowledged bytes ≤ the limit + an eighth for urgent messages + one frame. Heartbeats always pass, so a lost frame cannot close
-/// the window permanently.
-/// P3 A message larger than a frame is sent as consecutive parts. A gap drops the parts received so far.
+/// the window permanently. Data gets only the <see cref="LinkWindow"/>.
+/// P3 A message that is large for the link is sent as consecutive parts. A gap drops the parts received so far.
 /// P4 Snapshot chunks wait until nothing else is queued, and only a few are unacknowledged at a time.
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
@@ -58,6 +58,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         _clocks = clocks;
         _port = new LinkPort(Self, settings.WaitingBytesMax);
         _status = peers.Links.Of(address.Node);
+        _window = new LinkWindow(settings, isConfirmedPromptly: false);
         _out = new WireWriter(settings.FrameBytesTarget * 2);
     }
 
@@ -153,7 +154,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         Timers.Cancel("hello");
         OpenStream();
         ReachBroker();
-        _log.Info("linked with {0} ({1})", _address.Name, _address.Remote);
+        _log.Info("linked with {Node} ({Address})", _address.Name, _address.Remote);
         Context.System.EventStream.Publish(new PeerUp(_address.Node, process));
         SendFrame();
     }
@@ -163,7 +164,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         _backOff.Cancel();
         if (_remote is not null)
         {
-            _log.Info("lost {0} ({1}): {2}", _address.Name, _address.Remote, reason);
+            _log.Info("lost {Node} ({Address}): {Cause}", _address.Name, _address.Remote, reason);
             _remote = null;
             DropSeals();
             _status.NoteLost();
@@ -180,6 +181,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     {
         if (_remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
         _closed = _broken = true;
+        _status.Requests.Lost();
         _peerBroker.Lost();
         Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));
         // If only the connection broke, sending reopens it.
@@ -190,6 +192,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     {
         CheckParked(PatienceMicros);
         _peerBroker.Tick();
+        _status.Requests.Tick();
         if (_remote is null) return;
         if (!_broken && Environment.TickCount64 - _heardAt > _settings.HeartbeatInterval.TotalMilliseconds * 3)
         {

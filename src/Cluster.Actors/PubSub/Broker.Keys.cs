@@ -23,6 +23,12 @@ public sealed partial class Broker
     /// <summary>Null while no client of this node has sent MONITOR.</summary>
     public IScriptMonitor? Monitor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Gets the reason, the user and the object of each call that a script was denied in a shard that this node leads.</summary>
+    public Action<DenialReason, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? ScriptDenied { get; set; }
+
+    /// <summary>Answers INFO and PUBSUB for a script that runs on this node. Any thread.</summary>
+    internal DataHandler? ScriptAsks { get; set; }
+
     /// <summary>Some node needs to learn of changed keys.</summary>
     internal bool IsTracked => _isTracked;
 
@@ -62,12 +68,12 @@ public sealed partial class Broker
 
     internal void NoteTracking() => _isTracked = KeyListener is not null || _peers.Exists(static peer => peer.IsTracking);
 
-    internal void Notify(ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    internal void Notify(int database, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
     {
         lock (Lock)
         {
-            if (Notifications.HasKeyspace) Publish(TopicKind.Channel, Join("__keyspace@0__:"u8, key), name, out _);
-            if (Notifications.HasKeyevent) Publish(TopicKind.Channel, Join("__keyevent@0__:"u8, name), key, out _);
+            if (Notifications.HasKeyspace) Publish(TopicKind.Channel, Join("__keyspace@"u8, database, key), name, out _);
+            if (Notifications.HasKeyevent) Publish(TopicKind.Channel, Join("__keyevent@"u8, database, name), key, out _);
         }
     }
 
@@ -102,9 +108,11 @@ public sealed partial class Broker
         }
     }
 
-    private Span<byte> Join(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> name)
+    private Span<byte> Join(ReadOnlySpan<byte> prefix, int database, ReadOnlySpan<byte> name)
     {
         _channel.Assign(prefix);
+        _channel.Advance(StrictInteger.Format(database, _channel.GetSpan(StrictInteger.LengthMax)));
+        _channel.Append("__:"u8);
         _channel.Append(name);
         return _channel.Span;
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Actors.Dispatch;
 
 namespace Cluster.Actors.PubSub;
 
@@ -15,6 +16,12 @@ public sealed partial class Broker
 
     private readonly TopicTable<HashSet<ISubscriber>> _subscribers = new();
     private readonly List<PeerBroker> _peers = [];
+
+    /// <summary>The version of the latest SCRIPT FLUSH that this node knows of, or 0.</summary>
+    private long _scriptsFlushed;
+
+    /// <summary>Another node has got SCRIPT FLUSH. Called under the lock.</summary>
+    public Action? ScriptsFlushed { get; set; }
 
     internal Lock Lock { get; } = new();
 
@@ -74,9 +81,11 @@ public sealed partial class Broker
     }
 
     /// <summary>Completes when every reachable node has handled all that was sent to it before the call.</summary>
-    public Task ConfirmAsync()
+    public async Task ConfirmAsync()
     {
-        lock (Lock) return _peers.Count == 0 ? Task.CompletedTask : Task.WhenAll(_peers.Select(peer => peer.Confirmation()).OfType<Task>());
+        Task all;
+        lock (Lock) all = _peers.Count == 0 ? Task.CompletedTask : Task.WhenAll(_peers.Select(peer => peer.Confirmation()).OfType<Task>());
+        if (!all.IsCompleted) await AsyncSignal.AfterAsync(all).ConfigureAwait(false);
     }
 
     public long CountSubscribers(TopicKind kind, ReadOnlySpan<byte> name, bool onAllNodes)
@@ -108,6 +117,23 @@ public sealed partial class Broker
         }
 
         return new HashSet<byte[]>(names, NameComparer.Instance);
+    }
+
+    /// <summary>Needs feature level 7. It is part of this node's state, so an unreachable peer learns of it when it returns.</summary>
+    public void FlushScriptsOfPeers(DateTimeOffset now)
+    {
+        lock (Lock)
+        {
+            _scriptsFlushed = Math.Max(_scriptsFlushed + 1, now.UtcTicks);
+            foreach (var peer in _peers) peer.Send(EntryKind.ScriptsFlushed, FlushFields(new byte[sizeof(long)]));
+        }
+    }
+
+    internal void AdoptScriptFlush(long version)
+    {
+        if (version <= _scriptsFlushed) return;
+        _scriptsFlushed = version;
+        ScriptsFlushed?.Invoke();
     }
 
     /// <summary>The peer outlives its link, so a node that replaces its ActorSystem continues its streams.</summary>
@@ -142,6 +168,12 @@ public sealed partial class Broker
         }
     }
 
+    internal void JoinedElsewhere(ReadOnlySpan<byte> shardChannel)
+    {
+        if (!_subscribers[TopicKind.ShardChannel].TryGetValue(shardChannel, out var subscribers)) return;
+        foreach (var subscriber in subscribers) subscriber.JoinedElsewhere(shardChannel);
+    }
+
     internal long DeliverLocally(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
     {
         var message = new Message(channel, payload);
@@ -154,6 +186,7 @@ public sealed partial class Broker
     {
         Span<byte> fields = stackalloc byte[FlagFieldBytes];
         if (_flagsVersion > 0) to.Append(EntryKind.NotificationFlags, FlagFields(fields));
+        if (_scriptsFlushed > 0) to.Append(EntryKind.ScriptsFlushed, FlushFields(fields));
         if (KeyListener is not null) to.Append(EntryKind.Tracking, [1]);
         foreach (var kind in Enum.GetValues<TopicKind>())
         {
@@ -172,6 +205,12 @@ public sealed partial class Broker
     {
         var fields = TopicFields(stackalloc byte[TopicFieldBytes], kind, subscribers);
         foreach (var peer in _peers) peer.Send(EntryKind.Subscribers, fields, name);
+    }
+
+    private Span<byte> FlushFields(Span<byte> to)
+    {
+        BinaryPrimitives.WriteInt64LittleEndian(to, _scriptsFlushed);
+        return to[..sizeof(long)];
     }
 
     private static Span<byte> TopicFields(Span<byte> to, TopicKind kind, int number)

@@ -7,5 +7,5 @@ public interface IScriptMonitor
     const int ShownBytesMax = 64 << 10;
 
     /// <summary>Called by a shard's actor once the script's writes are committed. It must not wait.</summary>
-    void Called(KeyList arguments);
+    void Called(int database, KeyList arguments);
 }

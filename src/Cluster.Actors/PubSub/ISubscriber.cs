@@ -30,4 +30,9 @@ public interface ISubscriber
 
     /// <summary>Its patterns take too long for a message, which it may miss. Called like <see cref="Deliver"/>, maybe repeatedly.</summary>
     void EndAsTooCostly();
+
+    /// <summary>One of its shard channels has gained a subscriber on another node. Called like <see cref="Deliver"/>.</summary>
+    void JoinedElsewhere(ReadOnlySpan<byte> shardChannel)
+    {
+    }
 }

@@ -7,7 +7,7 @@ public readonly record struct NotificationFlags(int Bits)
 {
     public const string Allowed = "Ag$lshzxeKEtmdn";
 
-    /// <summary>The first nine are in the order of <see cref="KeyEvent"/>.</summary>
+    /// <summary>Their bits are those of <see cref="KeyEvent"/>.</summary>
     private const string Letters = "g$lshzxtnedKEm";
 
     private const string LettersOfAll = "g$lshzxetd";

@@ -15,6 +15,7 @@ internal enum EntryKind : byte
     KeysChanged = 6,
     AllKeysChanged = 7,
     KeyRead = 8,
+    ScriptsFlushed = 9,
 }
 
 /// <summary>

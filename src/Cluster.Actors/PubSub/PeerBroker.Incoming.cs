@@ -107,6 +107,8 @@ internal sealed partial class PeerBroker
         {
             case EntryKind.Subscribers when TryReadTopic(ref body, out var topic, out int count):
                 var counts = Subscribers[topic];
+                if (topic == TopicKind.ShardChannel && count > (counts.TryGetValue(body, out int before) ? before : 0))
+                    broker.JoinedElsewhere(body);
                 if (count > 0) counts[body] = count;
                 else counts.Remove(body);
                 break;
@@ -127,6 +129,9 @@ internal sealed partial class PeerBroker
                 break;
             case EntryKind.KeysChanged or EntryKind.KeyRead when body.Length >= Broker.KeyFieldBytes:
                 broker.ReportLocally(kind, body[..Broker.KeyFieldBytes], body[Broker.KeyFieldBytes..]);
+                break;
+            case EntryKind.ScriptsFlushed when body.Length == sizeof(long):
+                broker.AdoptScriptFlush(BinaryPrimitives.ReadInt64LittleEndian(body));
                 break;
             case EntryKind.AllKeysChanged:
                 broker.KeyListener?.AllChanged(isFlush: false);

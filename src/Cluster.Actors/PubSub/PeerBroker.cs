@@ -13,9 +13,9 @@ internal sealed partial class PeerBroker(Broker broker, Guid node)
     private const long CongestedBytes = 4L << 20;
 
     /// <summary>Above this backlog, the stream is given up with its messages.</summary>
-    private const long BacklogBytesMax = 256L << 20;
+    private static long BacklogBytesMax => Math.Min(256L << 20, MemoryBudget.OfProcess.Plan.WorkBytesMin / 2);
 
-    private const long UnreachableBacklogBytesMax = 32L << 20;
+    private static long UnreachableBacklogBytesMax => MemoryBudget.Scale(32L << 20);
 
     /// <summary>Messages are kept for an unreachable peer for this many heartbeats: 30 s by default.</summary>
     private const int UnreachableTicksMax = 120;
@@ -122,7 +122,7 @@ internal sealed partial class PeerBroker(Broker broker, Guid node)
     internal Task? Confirmation()
     {
         if (!IsReachable || _out is not { Backlog: > 0 }) return null;
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource();
         _waiting.Enqueue((_out.End, done));
         return done.Task;
     }

@@ -7,9 +7,9 @@ namespace Cluster.Actors.PubSub;
 
 /// <summary>
 /// Keeps the events of a leader's records until they are committed, and then hands them to the broker in the order of the log. That
-/// happens before the replies are released. Owned by the shard's actor.
+/// happens before the replies are released. It takes stored keys. Owned by the shard's actor.
 /// </summary>
-internal sealed class ShardEvents(int shard, Broker broker)
+internal sealed class ShardEvents(int shard, Broker broker, DatabaseTable databases, KeyTraffic traffic)
 {
     private readonly Queue<(Lsn Lsn, Guid Session, int Bytes)> _records = new();
     private readonly ByteBuffer _keys = new();
@@ -25,10 +25,17 @@ internal sealed class ShardEvents(int shard, Broker broker)
         _records.Enqueue((lsn, session, events.Bytes.Length));
     }
 
-    public void Expired(Lsn lsn, ReadOnlySpan<byte> key)
+    public void Notify(Lsn lsn, KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
     {
-        if (broker.Notifications.Includes(KeyEvent.Expired)) Add(lsn, Guid.Empty, EventKind.Notification, "expired"u8, key);
+        if (broker.Notifications.Includes(kind) && databases.LabelOf(key) is not DatabaseTable.None and var database)
+            Add(lsn, Guid.Empty, EventKind.Notification, name, SpaceKeys.NameOf(key), database);
+    }
+
+    public void Expired(Lsn lsn, ReadOnlySpan<byte> key, byte tag)
+    {
+        foreach (var (kind, name) in StagedEvents.OfExpiry(tag)) Notify(lsn, kind, name, key);
         Changed(lsn, Guid.Empty, key);
+        if (databases.LabelOf(key) != DatabaseTable.None) traffic.Expired++;
     }
 
     public void Changed(Lsn lsn, Guid writer, ReadOnlySpan<byte> key)
@@ -81,7 +88,7 @@ internal sealed class ShardEvents(int shard, Broker broker)
 
     private void AddKey(ReadOnlySpan<byte> key)
     {
-        if (!Command.IsReserved(key)) KeyList.Append(_keys, key);
+        if (!SpaceKeys.IsHidden(key) && databases.LabelOf(key) != DatabaseTable.None) KeyList.Append(_keys, SpaceKeys.NameOf(key));
     }
 
     private void EndKeys(Lsn lsn, Guid writer)
@@ -90,10 +97,10 @@ internal sealed class ShardEvents(int shard, Broker broker)
         _keys.Reset();
     }
 
-    private void Add(Lsn lsn, Guid session, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    private void Add(Lsn lsn, Guid session, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int database = 0)
     {
         int before = _bytes.Length;
-        StagedEvents.Append(_bytes, kind, first, second);
+        StagedEvents.Append(_bytes, kind, first, second, database);
         _records.Enqueue((lsn, session, _bytes.Length - before));
     }
 
@@ -101,15 +108,16 @@ internal sealed class ShardEvents(int shard, Broker broker)
     {
         while (!events.IsEmpty)
         {
-            var kind = (EventKind)events[0];
+            var (kind, database) = ((EventKind)events[0], events[StagedEvents.HeaderBytes - 1]);
             var first = events.Slice(StagedEvents.HeaderBytes, BinaryPrimitives.ReadInt32LittleEndian(events[1..]));
             var second = events.Slice(StagedEvents.HeaderBytes + first.Length, BinaryPrimitives.ReadInt32LittleEndian(events[5..]));
             events = events[(StagedEvents.HeaderBytes + first.Length + second.Length)..];
-            if (kind == EventKind.Notification) broker.Notify(first, second);
+            if (kind == EventKind.Notification) broker.Notify(database, first, second);
             else if (kind == EventKind.KeysChanged) broker.Report(EntryKind.KeysChanged, shard, session, first);
             else if (kind == EventKind.KeyRead) broker.Report(EntryKind.KeyRead, shard, session, first);
             else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged(isFlush: true);
-            else if (kind == EventKind.ScriptCall) broker.Monitor?.Called(new KeyList(first));
+            else if (kind == EventKind.ScriptCall) broker.Monitor?.Called(database, new KeyList(first));
+            else if (kind == EventKind.Denial) broker.ScriptDenied?.Invoke((DenialReason)first[0], first[1..], second);
             else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
         }
     }

@@ -19,18 +19,24 @@ internal enum EventKind : byte
 
     /// <summary>A <see cref="KeyList"/> of the arguments of a command that a script has called.</summary>
     ScriptCall,
+
+    /// <summary>A <see cref="DenialReason"/> with the user's name, and what a script was denied.</summary>
+    Denial,
 }
 
 /// <summary>The notifications and messages of one evaluation. They share the fate of its writes. One thread at a time.</summary>
 internal sealed class StagedEvents
 {
-    /// <summary>u8 kind, and the i32 lengths of its two parts.</summary>
-    public const int HeaderBytes = 9;
+    /// <summary>u8 kind, the i32 lengths of its two parts, and u8 database.</summary>
+    public const int HeaderBytes = 10;
 
-    private const int BytesMax = 128 << 20;
+    private static int BytesMax => MemoryBudget.Scale(128 << 20);
 
     /// <summary>Later calls of a script are not shown. A monitor must not make a script fail.</summary>
     private const int MonitoredBytesMax = 4 << 20;
+
+    private static readonly (KeyEvent, byte[])[] KeyExpired = [(KeyEvent.Expired, [.. "expired"u8])];
+    private static readonly (KeyEvent, byte[])[] LastFieldExpired = [(KeyEvent.Hash, [.. "hexpired"u8]), (KeyEvent.Generic, [.. "del"u8])];
 
     private readonly ByteBuffer _bytes = new();
     private readonly ByteBuffer _scratch = new();
@@ -41,10 +47,15 @@ internal sealed class StagedEvents
 
     public ReadOnlySpan<byte> Bytes => _bytes.Span;
 
-    public static void Append(ByteBuffer to, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    /// <summary>A script has published. Like a write, that must not happen again in a retry.</summary>
+    public bool HasMessage { get; private set; }
+
+    public bool HasDenial { get; private set; }
+
+    public static void Append(ByteBuffer to, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int database = 0)
     {
         var header = to.Reserve(HeaderBytes);
-        header[0] = (byte)kind;
+        (header[0], header[^1]) = ((byte)kind, (byte)database);
         BinaryPrimitives.WriteInt32LittleEndian(header[1..], first.Length);
         BinaryPrimitives.WriteInt32LittleEndian(header[5..], second.Length);
         to.Append(first);
@@ -53,19 +64,20 @@ internal sealed class StagedEvents
 
     public bool Wants(KeyEvent kind) => Broker is { } broker && broker.Notifications.Includes(kind);
 
-    public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, int database, ReadOnlySpan<byte> key)
     {
-        if (!Wants(kind)) return;
-        Append(_bytes, EventKind.Notification, name, key);
-        if (kind == KeyEvent.Expired) BeginCommand();
+        if (Wants(kind)) Append(_bytes, EventKind.Notification, name, key, database);
     }
 
-    /// <summary>A data command creates its keys when it ends, but `new` must precede its other events.</summary>
+    /// <summary>What the expiry of a key with that tag sends.</summary>
+    public static (KeyEvent Kind, byte[] Name)[] OfExpiry(byte tag) => tag == KeyTags.EndsWithFields ? LastFieldExpired : KeyExpired;
+
+    /// <summary>A data command creates its collections when it ends, but `new` must precede its other events.</summary>
     public void BeginCommand() => _commandStart = _bytes.Length;
 
-    public void NotifyCreated(ReadOnlySpan<byte> key)
+    public void NotifyCreated(int database, ReadOnlySpan<byte> key)
     {
-        Append(_scratch, EventKind.Notification, "new"u8, key);
+        Append(_scratch, EventKind.Notification, "new"u8, key, database);
         _bytes.Splice(_commandStart, 0, _scratch.Span);
         _commandStart += _scratch.Length;
         _scratch.Reset();
@@ -82,12 +94,19 @@ internal sealed class StagedEvents
         CheckSize();
     }
 
-    public void NoteCall(CommandArguments arguments)
+    public void NoteDenial(DenialReason reason, string user, ReadOnlySpan<byte> denied)
+    {
+        Append(_bytes, EventKind.Denial, [(byte)reason, .. System.Text.Encoding.Latin1.GetBytes(user)], denied);
+        HasDenial = true;
+        CheckSize();
+    }
+
+    public void NoteCall(int database, CommandArguments arguments)
     {
         if (Broker?.Monitor is null || _bytes.Length > MonitoredBytesMax) return;
         for (int i = 0; i < arguments.Count && _scratch.Length <= IScriptMonitor.ShownBytesMax; i++)
             KeyList.Append(_scratch, arguments[i][..Math.Min(arguments[i].Length, IScriptMonitor.ShownBytesMax)]);
-        Append(_bytes, EventKind.ScriptCall, _scratch.Span, default);
+        Append(_bytes, EventKind.ScriptCall, _scratch.Span, default, database);
         _scratch.Reset();
     }
 
@@ -95,6 +114,7 @@ internal sealed class StagedEvents
     public long Publish(TopicKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
     {
         if (Broker is null) return 0;
+        HasMessage = true;
         Append(_bytes, kind == TopicKind.Channel ? EventKind.Message : EventKind.ShardMessage, channel, payload);
         CheckSize();
         return Broker.CountReceivers(kind, channel);
@@ -110,5 +130,6 @@ internal sealed class StagedEvents
     {
         if (_bytes.Length > 0) _bytes.Reset();
         _commandStart = 0;
+        HasMessage = HasDenial = false;
     }
 }

@@ -16,21 +16,27 @@ internal sealed class LoopStream : Stream, IPolledSocket
     private readonly EventLoop _loop;
     private readonly AsyncSignal _readable;
     private readonly AsyncSignal _writable;
+    private readonly bool _isClient;
     private readonly long _key;
     private volatile bool _isExceptional;
     private volatile bool _isClosed;
 
     /// <summary>Takes over a connected or connecting socket. Its own asynchronous methods would add a second poller.</summary>
+    /// <param name="isClient">False for another node, whose work passes that of the clients.</param>
     /// <exception cref="IOException">The kernel has no room for the socket.</exception>
-    public LoopStream(Socket socket, EventLoop loop)
+    public LoopStream(Socket socket, EventLoop loop, bool isClient = false)
     {
-        (_socket, _loop, _readable, _writable) = (socket, loop, new AsyncSignal(loop, isUrgent: true), new AsyncSignal());
+        (_socket, _loop, _isClient) = (socket, loop, isClient);
+        (_readable, _writable) = (new AsyncSignal(loop, isUrgent: !isClient), new AsyncSignal(isClient ? null : loop, isUrgent: true));
         socket.Blocking = false;
         _key = loop.Add(socket.SafeHandle, this);
     }
 
-    /// <summary>A read that had to wait continues on the loop, and not in the thread pool. A TLS handshake is too slow for that.</summary>
+    /// <summary>A read that had to wait continues on the loop, and not in a pool. A TLS handshake is too slow for that.</summary>
     public bool StaysOnLoop { get; set; }
+
+    /// <summary>For a reader that calls <see cref="TryReceive"/> itself, once after each wait.</summary>
+    public AsyncSignal Readable => _readable;
 
     public override bool CanRead => true;
 
@@ -95,15 +101,18 @@ internal sealed class LoopStream : Stream, IPolledSocket
                 return 0;
             }
 
-            if (TryReceive(buffer.Span, out int count)) return count;
+            if (!TryReceive(buffer.Span, out int count)) continue;
+            // TLS may read on and on without returning to its caller.
+            if (_isClient) await WorkLoop.SpendAsync(count);
+            return count;
         }
     }
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        using var wake = cancellationToken.UnsafeRegister(static signal => ((AsyncSignal)signal!).Set(), _writable);
         while (!(buffer = buffer[Send(buffer.Span)..]).IsEmpty)
         {
+            using var wake = cancellationToken.UnsafeRegister(static signal => ((AsyncSignal)signal!).Set(), _writable);
             await _writable.WaitAsync().ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -150,13 +159,8 @@ internal sealed class LoopStream : Stream, IPolledSocket
         base.Dispose(disposing);
     }
 
-    private static IOException Failure(SocketError error)
-    {
-        var cause = new SocketException((int)error);
-        return new IOException(cause.Message, cause);
-    }
-
-    private bool TryReceive(Span<byte> buffer, out int count)
+    /// <summary>Returns false if nothing has arrived. A count of 0 is the end of the input.</summary>
+    public bool TryReceive(Span<byte> buffer, out int count)
     {
         bool mayHoldMore = true;
         try
@@ -170,6 +174,12 @@ internal sealed class LoopStream : Stream, IPolledSocket
         {
             if (mayHoldMore) _readable.Set();
         }
+    }
+
+    private static IOException Failure(SocketError error)
+    {
+        var cause = new SocketException((int)error);
+        return new IOException(cause.Message, cause);
     }
 
     private int Send(ReadOnlySpan<byte> bytes)

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Remoting;
 
@@ -10,6 +11,9 @@ namespace Cluster.Actors.Remoting;
 /// <param name="certificate">Asked for each connection, so a renewal needs no restart.</param>
 public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) : Setup
 {
+    /// <summary>Strangers that stall in their handshakes can hold only half of the threads.</summary>
+    private static readonly WorkerPool Handshakes = new("tls-handshake", 2 * SocketTransport.GreetingsMax);
+
     /// <summary>False: any certificate is accepted.</summary>
     public bool Verifies { get; init; } = true;
 
@@ -36,7 +40,7 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
             RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                 !Verifies || errors == SslPolicyErrors.None ? true : throw new CertificateRefusedException(errors, chain, NameOf(own)),
         };
-        return OnOwnThreadAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
+        return OnWorkerAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
     }
 
     internal Task AcceptAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
@@ -52,20 +56,19 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
                 || (shown is X509Certificate2 peer && (!Verifies || (errors == SslPolicyErrors.None && peer.MatchesHostname(NameOf(own))))),
         };
         return IsMutual
-            ? OnOwnThreadAsync(socket, () => stream.AuthenticateAsServer(options), cancellation)
+            ? OnWorkerAsync(socket, () => stream.AuthenticateAsServer(options), cancellation)
             : stream.AuthenticateAsServerAsync(options, cancellation);
     }
 
     /// <summary>
-    /// Checking a chain may read all roots of the machine. On a pool thread that would hold up the heartbeats to other nodes.
+    /// Checking a chain may read all roots of the machine. On a dispatcher that would hold up the heartbeats to other nodes.
     /// </summary>
-    private static async Task OnOwnThreadAsync(IDisposable socket, Action handshake, CancellationToken cancellation)
+    private static async Task OnWorkerAsync(IDisposable socket, Action handshake, CancellationToken cancellation)
     {
         using var abort = cancellation.Register(socket.Dispose);
         try
         {
-            await Task.Factory.StartNew(handshake, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .ConfigureAwait(false);
+            await Handshakes.RunAsync(handshake, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (cancellation.IsCancellationRequested)
         {

@@ -54,7 +54,7 @@ public sealed class SocketTransport : Transport
         _sockets = new TcpSockets(_settings);
         _budget = new BufferBudget(_settings.FrameBytesMax);
         _tls = system.Settings.Setup.Get<RemotingTls>() is { HasValue: true } tls ? tls.Value : null;
-        _log = Logging.GetLogger(system.EventStream, "transport");
+        _log = Logging.GetLogger(system.EventStream, "transport", system.Settings.LogFormatter);
         SchemeIdentifier = _tls is null ? "tcp" : "ssl.tcp";
         MaximumPayloadBytes = _settings.FrameBytesMax - 16; // remoting wraps a payload once more
     }
@@ -128,9 +128,8 @@ public sealed class SocketTransport : Transport
         catch (OperationCanceledException) when (!greetsFirst && !_stopping.IsCancellationRequested)
         {
             if (_peers.IsNew($"{remote.Host}:{remote.Port}"))
-                _log.Warning(
-                    "akka.{0} accepts connections and does not greet: {1}", remote,
-                    "it hangs, expects TLS or runs a release with remoting protocol 1");
+                _log.Warning("akka.{Address} accepts connections and does not greet: {Cause}",
+                    remote, "it hangs, expects TLS or runs a release with remoting protocol 1");
             throw;
         }
 
@@ -164,7 +163,7 @@ public sealed class SocketTransport : Transport
             }
             catch (SocketException e)
             {
-                if (_strangers.IsNew(e.Message)) _log.Warning("cannot accept a connection: {0}", e.Message);
+                if (_strangers.IsNew(e.Message)) _log.Warning("cannot accept a connection: {Cause}", e.Message);
                 await Task.Delay(AcceptPause).ConfigureAwait(false);
             }
         }
@@ -250,7 +249,8 @@ public sealed class SocketTransport : Transport
     {
         string name = $"{peer.Host}:{peer.Port}";
         _peers.IsNew(name); // a known cause makes the guess needless
-        if (_peers.IsNew(name + cause)) _log.Error("no connection to {0}: {1}", peer.WithProtocol($"akka.{SchemeIdentifier}"), cause);
+        if (_peers.IsNew(name + cause))
+            _log.Error("no connection to {Address}: {Cause}", peer.WithProtocol($"akka.{SchemeIdentifier}"), cause);
     }
 
     /// <summary>Probes and broken connections are no news: the peer links report nodes that are lost.</summary>

@@ -35,10 +35,15 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
 
     internal int Length => _length;
 
+    /// <summary>Gets a permit back with the buffer.</summary>
+    internal SemaphoreSlim? Turn { get; set; }
+
     public void Dispose()
     {
-        if (Interlocked.Exchange(ref _bytes, null) is { } bytes)
-            LargeArrays.Return(bytes);
+        if (Interlocked.Exchange(ref _bytes, null) is not { } bytes)
+            return;
+        LargeArrays.Return(bytes);
+        Turn?.Release();
     }
 
     internal void Add(in RecordView record, int bytesExpected)

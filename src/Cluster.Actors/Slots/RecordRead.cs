@@ -4,7 +4,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Slots;
 
 /// <summary>Reads committed records from memory or disk for a caller outside the shard, and replies directly.</summary>
-internal sealed class RecordRead(int shard, ShardStore store, ReadRecords request, IShardMailbox asker) : IBlockingWork
+internal sealed class RecordRead(int shard, ShardStore store, ReadRecords request, IShardMailbox asker, IShardMailbox host) : IBlockingWork
 {
     /// <summary>The limit per request.</summary>
     private const int BytesMax = 4 << 20;
@@ -27,6 +27,13 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         catch (LogReleasedException)
         {
             verdict = ReadVerdict.Released;
+        }
+        catch (StorageException e) when (e is WalCorruptException or { Notice: not null })
+        {
+            // The records before the damage are verified. Without any, the shard waits for the repair.
+            if (answer is { Length: > 0 }) asker.Post(answer);
+            else host.Post(new ShardRequest(request with { HasMetDamage = true }, asker));
+            return;
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
         {

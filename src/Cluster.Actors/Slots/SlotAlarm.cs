@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Actors.Shards;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
@@ -6,15 +7,17 @@ namespace Cluster.Actors.Slots;
 /// <summary>The log line for a slot that is near or past a limit, with advice.</summary>
 public static class SlotAlarm
 {
-    public static string Describe(SlotStatus standing, int shard)
+    internal const string Template =
+        "replication slot {Slot} of shard {SlotShard} is {State}: it needs the log from LSN {Lsn} on, {Megabytes:F1} MB{Limit}. {Advice}";
+
+    public static string Describe(SlotStatus standing, int shard) => ShardJournal.TextOf(Template, FieldsOf(standing, shard));
+
+    internal static object[] FieldsOf(SlotStatus standing, int shard)
     {
-        var slot = standing.Slot;
-        bool isLost = standing.State == SlotState.Lost;
-        string held = string.Create(CultureInfo.InvariantCulture,
-            $"replication slot {slot.Name} of shard {shard} {(isLost ? "is invalidated" : "is at risk")}: "
-            + $"it needs the log from LSN {slot.Restart.Value} on, {standing.RetainedBytes / 1e6:F1} MB");
-        string limit = isLost ? $"; {Reason(standing.Passed)}" : Left(standing);
-        return held + limit + ". " + Advice(slot, isLost, shard);
+        var (slot, isLost) = (standing.Slot, standing.State == SlotState.Lost);
+        var passed = slot.IsValid ? standing.Passed : slot.Invalidation;
+        var (state, limit) = isLost ? ("invalidated", $"; {Reason(passed)}") : ("at risk", Left(standing));
+        return [slot.Name, shard, state, slot.Restart.Value, standing.RetainedBytes / 1e6, limit, Advice(slot, isLost, shard)];
     }
 
     public static string Reason(SlotInvalidation invalidation) => invalidation switch

@@ -19,6 +19,11 @@ public sealed class SlotClient(ShardRouter router)
         command.Write(value);
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
+        return Submit(shard, batch);
+    }
+
+    internal Task<SlotReply> Submit(int shard, CommandBatch batch)
+    {
         var call = new Call();
         batch.Owner = call;
         if (router.QueueOf(shard).Submit(batch)) return call.Task;

@@ -7,20 +7,17 @@ namespace Cluster.Actors.Slots;
 /// <summary>
 /// The leader's slot logic: tracks the holders' progress in this term and decides which operations to log. Pure.
 /// Invariants:
-/// L1 A slot whose holder has not contacted this leader stays at its recorded position, until the holder reports or the slot has exceeded a
-/// limit for <see cref="SlotPolicy.GraceMicros"/>. So a new leader keeps the replicas' retention floor.
-/// L2 A slot is invalidated only after a round in which it was at risk, so an alarm precedes every loss.
+/// L1 A slot whose holder has not contacted this leader stays at its recorded position. So a new leader keeps the retention floor.
+/// L2 It measures slots and invalidates none. That takes an order, which <see cref="SlotRetention"/> decides.
 /// L3 An advance is logged only if it frees a segment or <see cref="SlotPolicy.RecordMicros"/> have passed. It is never logged for passing
-/// only advances and time records, so no record triggers the next.
+/// only advances and time records, so no record triggers the next. Passing <see cref="Awaited"/> is always logged.
 /// A crash or lost leadership forgets unlogged progress, which only retains more log.
 /// </summary>
 public sealed class SlotKeeper
 {
     private readonly Dictionary<Guid, (long Incarnation, SlotProgress Progress, long SeenAt)> _replicas = [];
     private readonly Dictionary<string, Heard> _heard = new(StringComparer.Ordinal);
-    private long _since;
     private long _recordedAt;
-    private long _decidedAt;
 
     /// <summary>The progress of the slot created at this LSN.</summary>
     private sealed class Heard(Lsn created)
@@ -32,23 +29,25 @@ public sealed class SlotKeeper
         /// <summary>µs since 1970.</summary>
         public long SeenAt { get; set; }
 
-        /// <summary>The holder has reported since the last decision.</summary>
+        /// <summary>The holder has reported since the slot was last measured.</summary>
         public bool HasSpoken { get; set; } = true;
 
         /// <summary>Monotonic µs, so that no leap of the time of day makes a holder idle.</summary>
         public long IdleSince { get; set; }
-
-        public bool WasAtRisk { get; set; }
     }
 
     /// <summary>An archiver or consumer slot has unlogged progress. The leader does not park until it is logged.</summary>
     public bool HasUnrecorded { get; private set; }
 
+    /// <summary>A replica waits to release its log through this LSN.</summary>
+    internal Lsn Awaited { get; set; }
+
     public void BeginLeading(long now)
     {
         _replicas.Clear();
         _heard.Clear();
-        (_since, _recordedAt, _decidedAt) = (now, now, now);
+        Awaited = Lsn.None;
+        _recordedAt = now;
         HasUnrecorded = false;
     }
 
@@ -100,6 +99,20 @@ public sealed class SlotKeeper
         };
     }
 
+    /// <summary>How far the slot, with its unlogged progress, is from its limits. <paramref name="now"/> is monotonic, in µs.</summary>
+    internal SlotStatus Measure(ReplicationSlot slot, ISlotLog log, SlotPolicy policy, long now)
+    {
+        var heard = Of(slot);
+        // Time without a leader is not idle time, so a slot starts as active.
+        if (heard.HasSpoken)
+            (heard.IdleSince, heard.HasSpoken) = (now, false);
+        var newest = Newest(slot);
+        return SlotStatus.Of(newest, log, policy, newest.LastSeen + (now - heard.IdleSince)) with
+        {
+            IsHeard = slot.Kind == ReplicationSlotKind.Replica ? _replicas.ContainsKey(slot.Node) : heard.Confirmed.Flushed > Lsn.None,
+        };
+    }
+
     /// <summary>
     /// Decides the operations to log now, as one record. They count as logged; if they are not, the caller must call
     /// <see cref="BeginLeading"/>.
@@ -107,12 +120,9 @@ public sealed class SlotKeeper
     /// <param name="table">The slot table, including pending records.</param>
     /// <param name="members">The latest configuration if it is committed, otherwise null.</param>
     /// <param name="now">Monotonic µs.</param>
-    /// <param name="time">µs since 1970.</param>
     /// <param name="operations">Receives the operations, if any.</param>
-    /// <param name="news">Receives the slots that became at risk or are being invalidated.</param>
     public void Decide(
-        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, long time,
-        List<SlotOperation> operations, List<SlotStatus> news)
+        ReplicationSlotTable table, Configuration? members, ISlotLog log, SlotPolicy policy, long now, List<SlotOperation> operations)
     {
         if (members is not null)
             DecideMembers(table, members, log, policy, operations);
@@ -124,28 +134,17 @@ public sealed class SlotKeeper
             if (!slot.IsValid || (operations.Count > 0 && IsDropped(slot, operations)))
                 continue;
             var newest = Newest(slot);
-            if (Judge(newest, log, policy, now, time, news) is var reason and not SlotInvalidation.None)
-            {
-                operations.Add(SlotOperation.Invalidate(slot, reason));
-                continue;
-            }
-
-            if (newest.Restart <= slot.Restart || log.IsQuiet(slot.Restart, newest.Restart - 1))
+            bool isAwaited = slot.Restart <= Awaited && Awaited < newest.Restart;
+            if (!isAwaited && (newest.Restart <= slot.Restart || log.IsQuiet(slot.Restart, newest.Restart - 1)))
                 continue;
             HasUnrecorded |= slot.Kind != ReplicationSlotKind.Replica;
-            due |= now - _recordedAt >= policy.RecordMicros || log.EndsSegmentWithin(slot.Restart, newest.Restart);
+            due |= isAwaited || now - _recordedAt >= policy.RecordMicros || log.EndsSegmentWithin(slot.Restart, newest.Restart);
             operations.Add(SlotOperation.Advance(slot, newest.Restart, newest.Confirmed, newest.LastSeen));
         }
 
-        _decidedAt = now;
         if (!due)
         {
-            for (int i = operations.Count - 1; i >= before; i--)
-            {
-                if (operations[i].Kind == SlotOperationKind.Advance)
-                    operations.RemoveAt(i);
-            }
-
+            operations.RemoveRange(before, operations.Count - before);
             return;
         }
 
@@ -207,38 +206,6 @@ public sealed class SlotKeeper
 
         // The table raises this to the oldest record that every replica retains (ReplicationSlotTable.K2).
         operations.Add(SlotOperation.CreateReplica(member.Node, member.Incarnation, restart));
-    }
-
-    /// <summary>L1, L2.</summary>
-    private SlotInvalidation Judge(ReplicationSlot newest, ISlotLog log, SlotPolicy policy, long now, long time, List<SlotStatus> news)
-    {
-        var heard = Of(newest);
-        // Time without a leader is not idle time, so a slot starts as active.
-        if (heard.HasSpoken)
-            heard.IdleSince = heard.SeenAt == 0 ? now : now - Math.Clamp(time - heard.SeenAt, 0, Math.Max(0, now - _decidedAt));
-        heard.HasSpoken = false;
-        heard.SeenAt = time - (now - heard.IdleSince);
-        var standing = SlotStatus.Of(newest with { LastSeen = heard.SeenAt }, log, policy, time);
-        if (standing.State == SlotState.Reserved)
-        {
-            heard.WasAtRisk = false;
-            return SlotInvalidation.None;
-        }
-
-        if (!heard.WasAtRisk)
-        {
-            heard.WasAtRisk = true;
-            news.Add(standing);
-            return SlotInvalidation.None;
-        }
-
-        bool hasSpoken = newest.Kind == ReplicationSlotKind.Replica
-            ? _replicas.ContainsKey(newest.Node)
-            : heard.Confirmed.Flushed > Lsn.None;
-        if (standing.Passed == SlotInvalidation.None || (!hasSpoken && now - _since < policy.GraceMicros))
-            return SlotInvalidation.None;
-        news.Add(standing with { State = SlotState.Lost });
-        return standing.Passed;
     }
 
     private Heard Of(ReplicationSlot slot)

@@ -1,6 +1,8 @@
+using Cluster.Storage.Slots;
+
 namespace Cluster.Actors.Slots;
 
-/// <summary>Holds the node's current slot policy, which all its shards read. Thread-safe.</summary>
+/// <summary>What the slot manager publishes to its node: above all the policy, by which the shards measure. Thread-safe.</summary>
 public sealed class SlotPolicies
 {
     private volatile SlotPolicy _current = SlotPolicy.Default;
@@ -10,6 +12,11 @@ public sealed class SlotPolicies
         get => _current;
         set => _current = value;
     }
+
+    /// <summary>`cluster.slots`. Set it before the manager starts.</summary>
+    public ReplicationSlotLimits Configured { get; set; } = SlotPolicy.Default.Others;
+
+    internal SlotSummary? Summary { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <param name="replicaBytes">The log that the shard retains for replicas, fixed when it was opened.</param>
     internal SlotPolicy For(long replicaBytes)

@@ -3,7 +3,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-// Local slot requests to a shard's actor. The reply is a SlotAnswer unless noted, and carries the request's tag. For usage see
+// Local slot requests to a shard's actor. The reply is a SlotAnswer unless noted, and carries the request's tag. For the design see
 // docs/design/slots.md.
 
 public abstract record SlotRequest(object? Tag);
@@ -25,6 +25,10 @@ public sealed record AdvanceSlot(string Name, Lsn Through, Lsn Created = default
 
 /// <summary>Drops a slot and replies after the commit. Dropping a missing slot succeeds.</summary>
 public sealed record DropSlot(string Name, object? Tag = null) : SlotRequest(Tag);
+
+/// <summary>The slot manager's order. The shard obeys only if it still leads that term, and that slot is still past a limit.</summary>
+/// <param name="Seen">What the manager has decided by. It is also the tag.</param>
+internal sealed record InvalidateSlot(Term Term, SlotStatus Seen) : SlotRequest(Seen);
 
 /// <summary>Answered with <see cref="SlotList"/>, by any replica of the shard; only the leader knows what is not recorded yet.</summary>
 public sealed record ListSlots(object? Tag = null) : SlotRequest(Tag);
@@ -59,6 +63,9 @@ public enum SlotVerdict : byte
 
     /// <summary>Only the shard manages replica slots.</summary>
     OfReplica = 8,
+
+    /// <summary>The reason for an order of the slot manager no longer holds. Nothing was done.</summary>
+    Outdated = 9,
 }
 
 /// <param name="Slot">The slot's current state, or null.</param>
@@ -68,7 +75,14 @@ public sealed record SlotAnswer(int Shard, SlotVerdict Verdict, ReplicationSlot?
 /// Reads whole committed records after <paramref name="After"/>: at least one, and about <paramref name="BytesMax"/>. If there is none, it
 /// waits up to <paramref name="Wait"/> for a commit. Any replica replies, with <see cref="CommittedRecords"/>.
 /// </summary>
-public sealed record ReadRecords(Lsn After, int BytesMax, TimeSpan Wait = default, object? Tag = null);
+public sealed record ReadRecords(Lsn After, int BytesMax, TimeSpan Wait = default, object? Tag = null)
+{
+    /// <summary>Set when the request comes back to the shard from a read that has found no intact record.</summary>
+    internal bool HasMetDamage { get; init; }
+
+    /// <summary>When the wait for a repair ends, in monotonic µs.</summary>
+    internal long? RepairDueAt { get; init; }
+}
 
 public enum ReadVerdict : byte
 {
@@ -80,4 +94,7 @@ public enum ReadVerdict : byte
 
     /// <summary>The local replica is opening, failed or busy. Retry later or on another node.</summary>
     Unavailable = 2,
+
+    /// <summary>The next record is damaged on this replica, and was not repaired in time. Retry later or on another node.</summary>
+    Damaged = 3,
 }

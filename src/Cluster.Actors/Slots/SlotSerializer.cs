@@ -67,14 +67,14 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private static ArgumentException NotPersisted(object value) => new($"the slot manager does not persist {value.GetType()}");
 
-    private static void Write(WireWriter writer, SetSlotLimits limits)
+    internal static void Write(WireWriter writer, SetSlotLimits limits)
     {
         writer.I64(limits.MaxRecords);
         writer.I64(limits.MaxBytes);
         writer.I64(limits.MaxIdleMicros);
     }
 
-    private static void Write(WireWriter writer, SlotEvent happened)
+    internal static void Write(WireWriter writer, SlotEvent happened)
     {
         writer.I64(happened.At);
         writer.I32(happened.Shard);
@@ -85,7 +85,7 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
         writer.Text(happened.Cause);
     }
 
-    private static SetSlotLimits ReadLimits(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());
+    internal static SetSlotLimits ReadLimits(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());
 
     private static SlotEvent ReadEvent(ref WireReader reader) => new(
         At: reader.I64(), Shard: reader.I32(), Kind: (SlotEventKind)reader.U8(), Restart: reader.I64(), Bytes: reader.I64(),

@@ -30,6 +30,9 @@ public sealed record SlotStatus(
     /// <summary>The limit that the slot has exceeded, if any.</summary>
     public SlotInvalidation Passed { get; private init; }
 
+    /// <summary>Its holder has reported a position to this leader. Otherwise the position is the recorded one, and may be old.</summary>
+    internal bool IsHeard { get; init; }
+
     public static SlotStatus Of(ReplicationSlot slot, ISlotLog log, SlotPolicy policy, long time)
     {
         if (!slot.IsValid)

@@ -18,10 +18,19 @@ public enum NodeDuty : byte
     GivenUp = 2,
 }
 
+/// <summary>A node's state in the Akka cluster, in the order of a departure. The values are on disk and on the wire.</summary>
+public enum NodePresence : byte
+{
+    Up = 0,
+    Leaving = 1,
+    Unreachable = 2,
+    Removed = 3,
+}
+
 /// <summary>
 /// Marks a node that is not serving normally. <paramref name="AwaySince"/> is when it became unreachable (cluster time, µs), or 0.
 /// </summary>
-public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince);
+public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePresence Presence = NodePresence.Up);
 
 /// <summary>
 /// The part of the topology that records changes since bootstrap. It is null until the first change, so older builds can read the topology.
@@ -55,10 +64,11 @@ public sealed record MembershipHistory(
     public MembershipHistory With(NodeMark mark)
     {
         var others = Marks.RemoveAll(m => m.Node == mark.Node);
-        return this with { Marks = mark is { Duty: NodeDuty.Serving, AwaySince: 0 } ? others : others.Add(mark) };
+        bool isNormal = mark is { Duty: NodeDuty.Serving, AwaySince: 0, Presence: NodePresence.Up };
+        return this with { Marks = isNormal ? others : others.Add(mark) };
     }
 
-    internal void Write(WireWriter to)
+    internal void Write(WireWriter to, bool withPresence)
     {
         to.Guids(MetaBirth);
         to.I32(Births.Length);
@@ -69,6 +79,7 @@ public sealed record MembershipHistory(
             to.Guid(mark.Node);
             to.U8((byte)mark.Duty);
             to.I64(mark.AwaySince);
+            if (withPresence) to.U8((byte)mark.Presence);
         }
 
         to.Guids(Left);
@@ -76,7 +87,7 @@ public sealed record MembershipHistory(
         foreach (int shard in Pinned) to.I32(shard);
     }
 
-    internal static MembershipHistory Read(ref WireReader from)
+    internal static MembershipHistory Read(ref WireReader from, bool withPresence)
     {
         var meta = from.Guids();
         var births = ImmutableArray.CreateBuilder<ImmutableArray<Guid>>(from.Count(4));
@@ -87,7 +98,9 @@ public sealed record MembershipHistory(
             var node = from.Guid();
             byte duty = from.U8();
             if (duty > (byte)NodeDuty.GivenUp) throw new WireFormatException($"unknown duty {duty} of a node");
-            marks.Add(new NodeMark(node, (NodeDuty)duty, from.I64()));
+            var mark = new NodeMark(node, (NodeDuty)duty, from.I64(), withPresence ? (NodePresence)from.U8() : NodePresence.Up);
+            if (mark.Presence > NodePresence.Removed) throw new WireFormatException($"unknown presence {mark.Presence} of a node");
+            marks.Add(mark);
         }
 
         var left = from.Guids();

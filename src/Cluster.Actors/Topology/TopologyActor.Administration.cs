@@ -92,9 +92,12 @@ public sealed partial class TopologyActor
     {
         var asker = _orders.ContainsKey(order.Number) && ReferenceEquals(_orders[order.Number].Order, order) ? Self : Sender;
         Edit(
-            content => order.Verb == AdminOperation.RaiseLevel
-                ? LevelRules.Begin(content, LevelsOf)
-                : AdminRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Members),
+            content => order switch
+            {
+                { Verb: AdminOperation.RaiseLevel } => LevelRules.Begin(content, LevelsOf),
+                { Change: { } change } when _node.EditSharedConfig is { } edit => edit(content, order.Node, change),
+                _ => AdminRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Members),
+            },
             error => Reply(asker, order, error));
     }
 

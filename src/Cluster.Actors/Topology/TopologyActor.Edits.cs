@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Slots;
 
 namespace Cluster.Actors.Topology;
 
@@ -36,9 +37,18 @@ public sealed partial class TopologyActor
     {
         _sweptAt = now;
         if (_proposing) return;
-        if (_sweep.Next(_content, _node.Members, now, _node.Clocks.Hybrid.Now) is not { } next) return;
+        var swept = _sweep.Next(_content, _node.Members, now, _node.Clocks.Hybrid.Now);
+        if ((AgreeOnSlotLimits(swept ?? _content, now) ?? swept) is not { } next) return;
         LogChanges(next);
         Record(next with { Epoch = _content.Epoch + 1 }, []);
+    }
+
+    private TopologyContent? AgreeOnSlotLimits(TopologyContent content, long now)
+    {
+        if (content.Level < FeatureLevels.PeerRequests) return null;
+        var summaries = content.Nodes.Select(node =>
+            node.Id == _node.Contact.Self.Id ? _node.Shards?.SlotPolicies.Summary : _node.Members.RecentReportOf(node.Id, now)?.Slots);
+        return content.WithSlotDefaults(SlotDefaults.Agree(content.SlotDefaults, [.. summaries.Select(summary => summary?.Own)]));
     }
 
     private void NextRecord()
@@ -101,17 +111,20 @@ public sealed partial class TopologyActor
         foreach (var node in next.Nodes)
         {
             var (before, after) = (_content.MarkOf(node.Id), next.MarkOf(node.Id));
+            if (before.Presence != after.Presence)
+                _log.Info("epoch {Epoch} marks node {Node} as {Presence}",
+                    _content.Epoch + 1, node.Name, after.Presence.ToString().ToLowerInvariant());
             if (before.AwaySince == 0 && after.AwaySince != 0)
-                _log.Warning("node {0} is unreachable: unless it returns within {1}, its replicas are re-created on other nodes. "
-                    + "CLUSTER REPLACE {0} starts that now",
-                    node.Name, _node.Membership.ReplaceAfter);
-            else if (before.AwaySince != 0 && after.AwaySince == 0) _log.Info("node {0} has returned", node.Name);
+                _log.Warning("node {Node} is unreachable: unless it returns within {ReplaceAfter}, "
+                    + "its replicas are re-created on other nodes. CLUSTER REPLACE {Argument} starts that now",
+                    node.Name, _node.Membership.ReplaceAfter, node.Name);
+            else if (before.AwaySince != 0 && after.AwaySince == 0) _log.Info("node {Node} has returned", node.Name);
         }
 
         int moves = 0;
         for (int shard = Shards.ShardId.Meta; shard < next.ShardCount; shard++)
             if (!next.PlacementOf(shard).SequenceEqual(_content.PlacementOf(shard))) moves++;
-        if (moves > 0) _log.Info("the placement of {0} shards has changed; CLUSTER PLACEMENT shows the progress", moves);
+        if (moves > 0) _log.Info("the placement of {Shards} shards has changed; CLUSTER PLACEMENT shows the progress", moves);
     }
 
     private const string MetaMoved = "TRYAGAIN the meta shard has another leader now, or none: try again";

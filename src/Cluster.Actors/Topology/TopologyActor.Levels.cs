@@ -11,11 +11,15 @@ public sealed partial class TopologyActor
     /// <summary>What the topology on this node's disk requires.</summary>
     private int _storedLevel;
 
+    private int _storedNodes;
+
     /// <summary>Null unless the node is reachable.</summary>
     private NodeLevels? LevelsOf(Guid node) => _node.Members.IsHere(node, _clock.Now) ? _node.Members.LevelsOf(node) : null;
 
     private void OnStored(TopologyStored message)
     {
+        _storedNodes = message.Nodes;
+        Publish();
         if (message.RequiredLevel <= _storedLevel) return;
         _storedLevel = message.RequiredLevel;
         // Report immediately, because the raise waits for the last node.
@@ -27,7 +31,8 @@ public sealed partial class TopologyActor
     /// <summary>The first request may have been lost with an actor that failed on a full disk.</summary>
     private void StoreLevel()
     {
-        if (_storedLevel < _content.RequiredLevel) _contact.Tell(new TopologyChanged(_content), Self);
+        if (_storedLevel < _content.RequiredLevel || _storedNodes < _content.Nodes.Length)
+            _contact.Tell(new TopologyChanged(_content), Self);
     }
 
     private void ContinueRaise()
@@ -49,7 +54,7 @@ public sealed partial class TopologyActor
 
     private void OnRaised()
     {
-        _log.Info("the cluster is at feature level {0}: builds that do not support it are now rejected", _content.Level);
+        _log.Info("the cluster is at feature level {Level}: builds that do not support it are now rejected", _content.Level);
         AskAgain();
     }
 

@@ -4,6 +4,7 @@ using Akka.Event;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
 
 namespace Cluster.Actors.Topology;
 
@@ -33,7 +34,7 @@ public sealed partial class TopologyActor
         _reportedAt = long.MinValue / 2;
         foreach (var node in _content.Nodes)
             if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
-                _log.Warning("{0} runs, but has no link with this node: leaders move to nodes that reach both", node.Name);
+                _log.Warning("{Node} runs, but has no link with this node: leaders move to nodes that reach both", node.Name);
     }
 
     private void OnLeadershipBegan() => _self.Tell(new LeadershipBegan(), ActorRefs.NoSender);
@@ -59,13 +60,14 @@ public sealed partial class TopologyActor
 
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
         _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
-        _penalties.Own, _penalties.Unheard);
+        _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory), _node.Shards?.SlotPolicies.Summary);
 
     private void OnReport(NodeReport report)
     {
         if (_content.Find(report.Node) is not { } node || !_node.Members.Admit(report, _content, _clock.Now)) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
         ContinueRaise();
+        if (report.Slots is { } slots) _node.SlotManager?.Tell(new PeerSlots(node.Id, slots, At(node, SlotManager.Name)));
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);
     }
 
@@ -76,7 +78,7 @@ public sealed partial class TopologyActor
             _peers.ShardActor(shard)?.Tell(new ShardLedElsewhere(leader, members.Term), ActorRefs.NoSender);
     }
 
-    private ActorSelection At(NodeEntry node) => Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{Name}");
+    private ActorSelection At(NodeEntry node, string actor = Name) => Context.ActorSelection($"{_node.AddressOf(node)}/user/node/{actor}");
 
     private sealed class LeadershipBegan : IDeadLetterSuppression;
 

@@ -16,7 +16,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// <summary>
 /// Maintains the node's view of the cluster (/user/node/topology). It takes topologies from the meta shard or from peers, adds the Akka
 /// member status, and publishes immutable snapshots to the context, the links and the event stream. On the meta shard's leader it also
-/// applies announcements, administrative requests and the planner's moves.
+/// applies announcements, Akka.Cluster's events, administrative requests and the planner's moves.
 /// Invariants:
 /// T1 A topology is adopted only if its epoch is newer.
 /// T2 A proposal names the latest committed record, so it fails rather than overwrite an unseen change.
@@ -58,7 +58,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _sweep = new PlacementSweep(node.Membership);
         _content = content;
         // A node begins with what is on its disk.
-        _storedLevel = content.RequiredLevel;
+        (_storedLevel, _storedNodes) = (content.RequiredLevel, content.Nodes.Length);
         _gate = gate;
         _contact = contact;
         _version = node.Topology?.Version ?? 0;
@@ -88,15 +88,15 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
             case AdminRequestsQueued: DequeueAdminRequests(); break;
             case AdminRequest request: OnAdminRequest(request); break;
             case AdminReply reply: OnAdminReply(reply); break;
-            case ClusterEvent.IClusterDomainEvent: Publish(); break;
-            case ClusterEvent.CurrentClusterState: Publish(); break;
+            case ClusterEvent.IClusterDomainEvent happened: OnMemberEvent(happened); break;
             default: Unhandled(message); break;
         }
     }
 
     protected override void PreStart()
     {
-        AkkaCluster.Get(Context.System).Subscribe(Self, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+        AkkaCluster.Get(Context.System).Subscribe(
+            Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
         Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
         _node.MetaShard?.Tell(new SubscribeTopology(Self), Self);
         _node.Members.SetCount(_content.ShardCount);
@@ -121,6 +121,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         ReviewPenalties(now);
         Publish();
         SendReport(now);
+        PeerMemory.Publish(_node, _content, now);
         RetryAdminRequests(now);
         StoreLevel();
         // After a local pause, do not mark others unreachable: their reports are queued behind this tick.
@@ -136,6 +137,14 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         ContinueRaise();
     }
 
+    private void OnMemberEvent(ClusterEvent.IClusterDomainEvent happened)
+    {
+        _sweep.Presence.Note(happened);
+        Publish();
+        long now = _clock.Now;
+        if (_node.LeadsMeta && _recordLsn != Lsn.None && !_recordIsOutdated && now - _tickedAt <= HeldUpMicros) Sweep(now);
+    }
+
     private void OnRecord(TopologyRecordCommitted message)
     {
         _recordLsn = message.Lsn;
@@ -147,7 +156,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         }
         catch (WireFormatException damaged)
         {
-            _log.Error("the topology record at LSN {0} is damaged or from a newer build; keeping the current topology: {1}",
+            _log.Error("the topology record at LSN {Lsn} is damaged or from a newer build; keeping the current topology: {Cause}",
                 message.Lsn, damaged.Message);
         }
     }
@@ -196,9 +205,15 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         var statuses = Statuses();
         var levels = Levels();
         if (_published is { } last && ReferenceEquals(last.Content, _content) && last.Statuses.AsSpan().SequenceEqual(statuses.AsSpan())
-            && last.Levels.AsSpan().SequenceEqual(levels.AsSpan()) && ReferenceEquals(last.Penalties, _penalties.All))
+            && last.Levels.AsSpan().SequenceEqual(levels.AsSpan()) && ReferenceEquals(last.Penalties, _penalties.All)
+            && last.IsStoredAlone == (_storedNodes == 1))
             return;
-        var snapshot = new TopologySnapshot(++_version, _content, statuses) { Levels = levels, Penalties = _penalties.All };
+        var snapshot = new TopologySnapshot(++_version, _content, statuses)
+        {
+            Levels = levels,
+            Penalties = _penalties.All,
+            IsStoredAlone = _storedNodes == 1,
+        };
         _node.Topology = _published = snapshot;
         Context.System.EventStream.Publish(snapshot);
     }
@@ -217,7 +232,8 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
                 // Akka reports a member as unreachable if any one node cannot reach it. Until all can, it removes no downed member,
                 // and so cannot admit the next process at that address.
                 if (Hears(node.Id)) status = member.Status == MemberStatus.Down ? NodeStatus.Joining : StatusOf(member.Status);
-                else status = state.Unreachable.Contains(member) ? NodeStatus.Unreachable : StatusOf(member.Status);
+                else if (!state.Unreachable.Contains(member)) status = StatusOf(member.Status);
+                else status = _content.MarkOf(node.Id).AwaySince == 0 ? NodeStatus.Unreachable : NodeStatus.Down;
                 break;
             }
 

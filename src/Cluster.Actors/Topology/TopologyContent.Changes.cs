@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology.Placement;
 
 namespace Cluster.Actors.Topology;
@@ -78,6 +79,9 @@ public sealed partial record TopologyContent
 
     public TopologyContent? WithReplicas(int replicas) =>
         replicas == Replicas ? null : this with { Epoch = Epoch + 1, Replicas = replicas };
+
+    internal TopologyContent? WithSlotDefaults(SlotDefaults? defaults) =>
+        defaults == SlotDefaults ? null : this with { Epoch = Epoch + 1, SlotDefaults = defaults };
 
     /// <summary>Permanently removes a node. The caller has checked that it holds no replicas.</summary>
     public TopologyContent? WithoutNode(Guid node)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
@@ -23,6 +24,8 @@ namespace Cluster.Actors.Topology;
 /// <param name="Life">Changes since bootstrap; null if nodes have only joined.</param>
 /// <param name="Level">The entry of <see cref="FeatureLevels"/> that nodes may use.</param>
 /// <param name="RequiredLevel">The level that nodes must support. It exceeds <paramref name="Level"/> during a raise.</param>
+/// <param name="SlotDefaults">Null while all nodes follow the same `cluster.slots`.</param>
+/// <param name="SharedConfig">Null while users and settings belong to each node.</param>
 public sealed partial record TopologyContent(
     Guid ClusterId,
     long Epoch,
@@ -34,7 +37,9 @@ public sealed partial record TopologyContent(
     Guid Recovery = default,
     MembershipHistory? Life = null,
     int Level = FeatureLevels.First,
-    int RequiredLevel = FeatureLevels.First)
+    int RequiredLevel = FeatureLevels.First,
+    SlotDefaults? SlotDefaults = null,
+    SharedConfig? SharedConfig = null)
 {
     /// <summary>Used when there is no unsafe recovery and no <see cref="Life"/>, so that older nodes can read it.</summary>
     private const byte FirstFormat = 1;
@@ -46,6 +51,12 @@ public sealed partial record TopologyContent(
 
     /// <summary>Adds the levels. Written only from <see cref="FeatureLevels.NamedInTopology"/> on, when every node can read it.</summary>
     private const byte LevelFormat = 4;
+
+    /// <summary>Adds the slot limits and the nodes' presence. Neither exists below <see cref="FeatureLevels.PeerRequests"/>.</summary>
+    private const byte PresenceFormat = 5;
+
+    /// <summary>Adds users and settings, which need the same level.</summary>
+    private const byte SharedConfigFormat = 6;
 
     public int ShardCount => Placements.Length;
 
@@ -111,6 +122,8 @@ public sealed partial record TopologyContent(
         byte format = RequiredLevel >= FeatureLevels.NamedInTopology ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0
             ? FirstFormat
             : RecoveredFormat;
+        if (SlotDefaults is not null || Life?.Marks.Any(mark => mark.Presence != NodePresence.Up) == true) format = PresenceFormat;
+        if (SharedConfig is not null) format = SharedConfigFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -123,22 +136,26 @@ public sealed partial record TopologyContent(
         if (format == FirstFormat) return;
         to.I64(RecoveryGeneration);
         to.Guid(Recovery);
-        if (format == LevelFormat)
+        if (format >= LevelFormat)
         {
             to.I32(Level);
             to.I32(RequiredLevel);
             to.Bool(Life is not null);
         }
 
-        Life?.Write(to);
+        Life?.Write(to, withPresence: format >= PresenceFormat);
+        if (format < PresenceFormat) return;
+        to.Bool(SlotDefaults is not null);
+        SlotDefaults?.Write(to);
+        if (SharedConfig is not null) to.Text(SharedConfig.Json);
     }
 
     internal static TopologyContent Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is 0 or > LevelFormat)
+        if (version is 0 or > SharedConfigFormat)
             throw new WireFormatException(
-                $"expected topology format {FirstFormat} to {LevelFormat}, got {version}") { IsOfNewerBuild = version != 0 };
+                $"expected topology format {FirstFormat} to {SharedConfigFormat}, got {version}") { IsOfNewerBuild = version != 0 };
         var clusterId = from.Guid();
         long epoch = from.I64();
         int replicas = from.I32();
@@ -153,7 +170,7 @@ public sealed partial record TopologyContent(
         if (content.RecoveryGeneration <= 0 && version == RecoveredFormat)
             throw new WireFormatException($"a recovered topology of generation {content.RecoveryGeneration}");
         bool hasLife = version == LifeFormat;
-        if (version == LevelFormat)
+        if (version >= LevelFormat)
         {
             content = content with { Level = from.I32(), RequiredLevel = from.I32() };
             if (content.Level < FeatureLevels.First || content.RequiredLevel < content.Level)
@@ -161,6 +178,8 @@ public sealed partial record TopologyContent(
             hasLife = from.Bool();
         }
 
-        return hasLife ? content with { Life = MembershipHistory.Read(ref from) } : content;
+        if (hasLife) content = content with { Life = MembershipHistory.Read(ref from, withPresence: version >= PresenceFormat) };
+        if (version >= PresenceFormat && from.Bool()) content = content with { SlotDefaults = SlotDefaults.Read(ref from) };
+        return version == SharedConfigFormat ? content with { SharedConfig = new SharedConfig(from.Text()) } : content;
     }
 }

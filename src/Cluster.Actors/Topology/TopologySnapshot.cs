@@ -16,6 +16,11 @@ public sealed record TopologySnapshot(long Version, TopologyContent Content, Imm
     /// <summary>Of two voters, the one with the lower penalty should lead. Most nodes have none.</summary>
     public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = LeaderPenalties.None;
 
+    /// <summary>
+    /// The topology on this node's disk has no other node. After a restart a replica in doubt would lead alone, so no shard may grow (S3).
+    /// </summary>
+    internal bool IsStoredAlone { get; init; }
+
     /// <summary>That node has no link with some node that runs.</summary>
     public bool HasCutLink(Guid node) => Penalties.GetValueOrDefault(node) >= LeaderPenalties.CutLink;
 

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Wire;
@@ -36,6 +37,7 @@ public static class ControlMessages
         ("hello-proof", typeof(HelloProof)),
         ("secret-refused", typeof(SecretRefused)),
         ("nodes-moved", typeof(NodesMoved)),
+        ("slot-events", typeof(RecordSlotEvents)),
     ];
 
     private static readonly FrozenDictionary<string, RecordShape> ByName =

@@ -5,6 +5,7 @@ namespace Cluster.Buckets;
 
 internal interface IValueTest
 {
+    /// <param name="value">Does not exist where the document, or one element of an array, lacks the field.</param>
     bool Accepts(RawValue value);
 }
 
@@ -13,42 +14,44 @@ internal sealed class FieldPath
 {
     private readonly byte[] _utf8;
 
-    public FieldPath(string text)
-    {
-        if (text is "" or ['$' or '.', ..] or [.., '.'] || text.Contains("..", StringComparison.Ordinal) || text.Contains('\0'))
-            throw BucketException.Invalid($"'{text}' is not a field path; expected names joined by dots, without a leading $");
-        RawBson.CheckDepth(text.AsSpan().Count('.') + 1);
-        (Text, _utf8) = (text, Encoding.UTF8.GetBytes(text));
-    }
+    /// <summary>For a stored path or a part of one. Input goes through <see cref="Parse"/>.</summary>
+    public FieldPath(string text) => (Text, _utf8) = (text, Encoding.UTF8.GetBytes(text));
 
     public string Text { get; }
 
     public string[] Names => field ??= Text.Split('.');
 
-    /// <summary>Whether the test accepts a value at this path. <paramref name="found"/> says whether there is any value.</summary>
-    public bool Any<T>(ReadOnlySpan<byte> document, T test, out bool found)
-        where T : IValueTest
+    public static FieldPath Parse(string text)
     {
-        found = false;
-        return Any(RawValue.Document(document), _utf8, test, ref found);
+        if (text is "" or ['$' or '.', ..] or [.., '.'] || text.Contains("..", StringComparison.Ordinal) || text.Contains('\0'))
+            throw BucketException.Invalid($"'{text}' is not a field path; expected names joined by dots, without a leading $");
+        RawBson.CheckDepth(text.AsSpan().Count('.') + 1);
+        if (text.Contains('$') && Array.Find(text.Split('.'), name => name is "$" or "$**" or ['$', '[', ..]) is { } unsupported)
+            throw BucketException.Invalid($"{unsupported} in '{text}' is not supported; name an element by its number");
+        return new FieldPath(text);
     }
 
-    private static bool Any<T>(RawValue value, ReadOnlySpan<byte> path, T test, ref bool found)
+    /// <summary>Whether the test accepts a value at this path. It is asked at least once.</summary>
+    public bool Any<T>(RawValue root, T test)
+        where T : IValueTest => Any(root, _utf8, test);
+
+    private static bool Any<T>(RawValue value, ReadOnlySpan<byte> path, T test)
         where T : IValueTest
     {
-        if (path.IsEmpty)
-        {
-            found |= value.Exists;
-            return value.Exists && test.Accepts(value);
-        }
-
-        if (!value.IsContainer) return false;
+        if (path.IsEmpty) return test.Accepts(value);
+        if (!value.IsContainer) return test.Accepts(default);
         int dot = path.IndexOf((byte)'.');
         var name = dot < 0 ? path : path[..dot];
         if (value.Type == BsonType.Document || !name.ContainsAnyExceptInRange((byte)'0', (byte)'9'))
-            return Any(value.Field(name), dot < 0 ? [] : path[(dot + 1)..], test, ref found);
+            return Any(value.Field(name), dot < 0 ? [] : path[(dot + 1)..], test);
+        bool hasDocuments = false;
         foreach (var element in value)
-            if (element.Type == BsonType.Document && Any(element, path, test, ref found)) return true;
-        return false;
+        {
+            if (element.Type != BsonType.Document) continue;
+            if (Any(element, path, test)) return true;
+            hasDocuments = true;
+        }
+
+        return !hasDocuments && test.Accepts(default);
     }
 }

@@ -86,8 +86,16 @@ internal static class JsonInput
         {
             ("$date", JsonValueKind.String, 1) => IsoDate.Parse(value.GetString(), name),
             ("$date", JsonValueKind.Number, 1) => new BsonDateTime(value.GetInt64()),
+            ("$numberDouble", JsonValueKind.String, 1) => ParseDouble(value.GetString()!),
             _ => BsonDocument.Parse($"{{\"v\":{wrapper.GetRawText()}}}")[0],
         };
+
+    /// <summary>The BSON library would skip commas, and drop the sign of zero.</summary>
+    private static BsonDouble ParseDouble(string text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+        && (double.IsFinite(number) || !text.Any(char.IsAsciiDigit))
+            ? new BsonDouble(number)
+            : throw new FormatException("$numberDouble needs a double such as -1.5E3, Infinity or NaN");
 
     private static BsonValue ConvertNumber(JsonElement element, bool exact)
     {

@@ -27,6 +27,8 @@ internal static class JsonText
 
     public static string Of(BsonDocument document, JsonForm form = default) => Of(RawValue.Document(RawBson.Encode(document)), form);
 
+    public static string OfValue(BsonValue value, JsonForm form) => Of(RawBson.IdOf(RawBson.Encode(new(RawBson.IdName, value))), form);
+
     public static string Of(RawValue value, JsonForm form = default)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -95,6 +97,7 @@ internal static class JsonText
             case BsonDecimal128 { Value: var number } when plain && !Decimal128.IsNaN(number) && !Decimal128.IsInfinity(number):
                 json.WriteRawValue(number.ToString());
                 break;
+            case BsonDouble named when plain: json.WriteStringValue(named.Value.ToString(CultureInfo.InvariantCulture)); break;
             default: JsonElement.Parse(value.ToJson(Relaxed)).WriteTo(json); break;
         }
     }

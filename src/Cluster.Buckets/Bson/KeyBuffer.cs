@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using MongoDB.Bson;
 
@@ -17,28 +18,35 @@ internal sealed class KeyBuffer
 
     private const byte NumberRank = 0x20;
     private const byte StringRank = 0x30;
+    private const byte DocumentRank = 0x40;
+
+    /// <summary>A decimal of so few digits is the shortest text of its nearest double.</summary>
+    private const int DoubleDigits = 15;
 
     [ThreadStatic]
     private static KeyBuffer? t_shared;
 
     private byte[] _bytes = new byte[256];
     private int _length;
+    private KeyVersion _version;
 
     public static ReadOnlySpan<byte> Null => [NullRank];
 
     private Span<byte> Written => _bytes.AsSpan(0, _length);
 
     /// <summary>Valid until the thread encodes the next key.</summary>
-    public static Span<byte> Encode(RawValue value)
+    public static Span<byte> Encode(RawValue value, KeyVersion version = KeyVersion.Second)
     {
-        var buffer = Start();
+        var buffer = Start(version);
         buffer.Append(value);
         return buffer.Written;
     }
 
-    public static byte[] Encode(BsonValue value)
+    public static byte[] Encode(BsonValue value) => Encode(value, KeyVersion.Second);
+
+    public static byte[] Encode(BsonValue value, KeyVersion version)
     {
-        var buffer = Start();
+        var buffer = Start(version);
         if (value.IsInt32 || value.IsInt64) buffer.AppendInteger(value.ToInt64());
         else if (value.IsString) buffer.AppendText(StringRank, Encoding.UTF8.GetBytes(value.AsString));
         else buffer.Append(RawBson.IdOf(RawBson.Encode(new BsonDocument(RawBson.IdName, value))));
@@ -52,10 +60,18 @@ internal sealed class KeyBuffer
         return copy;
     }
 
-    private static KeyBuffer Start()
+    /// <summary>How many bytes of a key with this rank are the same in both versions; null if all are.</summary>
+    public static int? SharedLength(byte rank) => rank switch
+    {
+        NumberRank => 1 + sizeof(double),
+        DocumentRank or ArrayRank => 1,
+        _ => null,
+    };
+
+    private static KeyBuffer Start(KeyVersion version)
     {
         var buffer = t_shared is { _bytes.Length: <= 1 << 16 } small ? small : t_shared = new KeyBuffer();
-        buffer._length = 0;
+        (buffer._length, buffer._version) = (0, version);
         return buffer;
     }
 
@@ -86,7 +102,7 @@ internal sealed class KeyBuffer
 
     private void AppendContainer(RawValue container)
     {
-        Add(container.Type == BsonType.Array ? ArrayRank : (byte)0x40);
+        Add(container.Type == BsonType.Array ? ArrayRank : DocumentRank);
         foreach (var element in container)
         {
             if (container.Type == BsonType.Document) AppendText(StringRank, element.Name);
@@ -100,6 +116,30 @@ internal sealed class KeyBuffer
     {
         string text = Decimal128.FromIEEEBits(BitConverter.ToUInt64(bytes[8..]), BitConverter.ToUInt64(bytes)).ToString();
         double nearest = double.Parse(text, CultureInfo.InvariantCulture);
+        if (_version == KeyVersion.First) AppendRounded(text, nearest);
+        else if (text.Length <= DoubleDigits && !text.Contains('E')) AppendNumber(nearest, 0);
+        else AppendExact(ExactNumber.Parse(text), nearest);
+    }
+
+    /// <summary>An even remainder is twice a whole difference from the double. An odd one lies between, and the digits follow.</summary>
+    private void AppendExact(ExactNumber number, double nearest)
+    {
+        int remainder = -Math.Sign(nearest);
+        if (double.IsFinite(nearest))
+        {
+            var (whole, left) = number.Add(ExactNumber.Of(nearest), -1).InUnitsOf(0);
+            remainder = (int)BigInteger.Clamp(2 * whole + left.Sign, -short.MaxValue, short.MaxValue);
+        }
+
+        AppendNumber(nearest, remainder);
+        if (int.IsEvenInteger(remainder)) return;
+        int exponent = number.Exponent + number.Digits - ExactNumber.DecimalDigits;
+        BinaryPrimitives.WriteUInt16BigEndian(Extend(2), (ushort)(number.Coefficient.Sign * exponent + 0x8000));
+        BinaryPrimitives.WriteInt128BigEndian(Extend(16), (Int128)number.InUnitsOf(exponent).Whole);
+    }
+
+    private void AppendRounded(string text, double nearest)
+    {
         bool isInteger = Int128.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var integer);
         var remainder = isInteger ? integer - (Int128)nearest : 0;
         short clamped = short.CreateSaturating(remainder);
@@ -108,7 +148,8 @@ internal sealed class KeyBuffer
     }
 
     /// <summary>The remainder distinguishes integers that round to the same double.</summary>
-    private void AppendInteger(long value) => AppendNumber(value, value == (int)value ? 0 : (int)(value - (Int128)(double)value));
+    private void AppendInteger(long value) =>
+        AppendNumber(value, value == (int)value ? 0 : (int)(value - (Int128)(double)value) * (_version == KeyVersion.First ? 1 : 2));
 
     private void AppendNumber(double value, int remainder)
     {

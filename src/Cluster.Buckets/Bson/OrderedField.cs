@@ -7,37 +7,59 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
 {
     private const int FieldsMax = 16;
 
-    /// <summary>Reads a list such as "city,-age".</summary>
+    private static readonly byte[] MissingAscending = KeyBuffer.Copy(KeyBuffer.Null, invert: false);
+    private static readonly byte[] MissingDescending = KeyBuffer.Copy(KeyBuffer.Null, invert: true);
+
+    private byte[] Missing => IsDescending ? MissingDescending : MissingAscending;
+
+    /// <summary>Reads a list such as "city,-age". Quotes protect a name that looks like another syntax for the direction.</summary>
     public static OrderedField[] ParseList(string text)
     {
-        string[] names = text.Split(',', StringSplitOptions.TrimEntries);
-        if (names.Length > FieldsMax || names[0].StartsWith('{'))
+        var fields = ReadList(text);
+        if (fields.Length > FieldsMax || fields[0].Path.Text is ['{' or '[', ..])
             throw BucketException.Invalid($"expected up to {FieldsMax} fields in the form city,-age");
-        return Array.ConvertAll(names, name => new OrderedField(new FieldPath(name is ['-', .. var rest] ? rest : name), name[0] == '-'));
+        return Array.ConvertAll(fields, field => field with { Path = FieldPath.Parse(Unquote(field.Path.Text)) });
     }
 
-    /// <summary>Replaces the list's content by the field's keys, in order. Without a value, it adds null and returns false.</summary>
-    public bool GetKeys(ReadOnlySpan<byte> document, List<byte[]> keys)
+    /// <summary>Checks nothing, so that every index that was once accepted can be read and dropped.</summary>
+    public static OrderedField[] ReadList(string text) => Array.ConvertAll(
+        text.Split(',', StringSplitOptions.TrimEntries),
+        name => new OrderedField(new FieldPath(name is ['-', .. var rest] ? rest : name), name is ['-', ..]));
+
+    /// <summary>The key of a missing value has the bytes of null, and is known by its identity.</summary>
+    public static bool IsMissing(byte[] key) => key == MissingAscending || key == MissingDescending;
+
+    /// <summary>Replaces the list's content by the field's keys, in the document's order. There is at least one.</summary>
+    public void GetKeys(RawValue root, List<byte[]> keys, KeyVersion version = KeyVersion.Second)
     {
         keys.Clear();
-        Path.Any(document, new Collector(keys, IsDescending), out _);
-        KeyOrder.SortDistinct(keys);
-        if (keys.Count > 0) return true;
-        keys.Add(KeyBuffer.Copy(KeyBuffer.Null, IsDescending));
-        return false;
+        Path.Any(root, new Collector(this, keys, version));
+        if (keys.Count == 0) keys.Add(Missing);
     }
 
     public override string ToString() => IsDescending ? "-" + Path.Text : Path.Text;
 
-    private readonly struct Collector(List<byte[]> keys, bool invert) : IValueTest
+    private static string Unquote(string name)
+    {
+        if (name is ['"', not ('-' or ' '), ..] and [.., not ' ', '"']) return name[1..^1];
+        bool hasDirection = name is ['+' or ' ', ..] || name.ToLowerInvariant().Split(' ', '\t', ':', '=')
+            is [_, .., "asc" or "desc" or "ascending" or "descending" or "1" or "+1" or "-1"];
+        return hasDirection
+            ? throw BucketException.Invalid($"expected fields in the form city,-age; if '{name}' is a name, put it in double quotes")
+            : name;
+    }
+
+    private readonly struct Collector(OrderedField field, List<byte[]> keys, KeyVersion version) : IValueTest
     {
         public bool Accepts(RawValue value)
         {
-            if (value.Type != BsonType.Array) Add(value);
-            else foreach (var element in value) Add(element);
+            int before = keys.Count;
+            if (value.Type == BsonType.Array) foreach (var element in value) Add(element);
+            else if (value.Exists) Add(value);
+            if (keys.Count == before && version != KeyVersion.First) keys.Add(field.Missing);
             return false;
         }
 
-        private void Add(RawValue value) => keys.Add(KeyBuffer.Copy(KeyBuffer.Encode(value), invert));
+        private void Add(RawValue value) => keys.Add(KeyBuffer.Copy(KeyBuffer.Encode(value, version), field.IsDescending));
     }
 }

@@ -5,11 +5,14 @@ namespace Cluster.Buckets;
 /// <summary>Yields the reply as BSON documents. A write has committed when this returns; a read may run during the enumeration.</summary>
 internal delegate IEnumerable<byte[]> BucketCommand(Bucket bucket, CancellationToken cancellation);
 
-/// <summary>The commands that HTTP and the command line share (docs/bucket-cluster.md).</summary>
+/// <summary>The commands that HTTP and the command line share (docs/buckets/cluster.md).</summary>
 internal static class BucketCommands
 {
-    public static readonly string[] Reads = ["find", "count", "explain", "changes", "status", "verify"];
-    public static readonly string[] Writes = ["insert", "replace", "update", "delete", "index", "drop-index", "transaction", "vacuum"];
+    // Constants, so that a node can list its routes without loading this library.
+    public const string ReadNames = "find count explain changes status verify";
+    public const string WriteNames = "insert replace update delete index drop-index transaction vacuum";
+
+    public static readonly string[] Reads = ReadNames.Split(' '), Writes = WriteNames.Split(' ');
 
     private const int ChangesMax = 10_000;
 

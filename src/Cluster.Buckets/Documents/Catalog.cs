@@ -25,9 +25,12 @@ internal struct CatalogCounters
 internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIndex[] Indexes)
 {
     public static readonly Catalog Empty =
-        new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0)]);
+        new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0, KeyVersion.Second)]);
 
     private const int DefinitionHeaderSize = 7;
+
+    /// <summary>Precedes the fields. Earlier releases would ignore a flag and write wrong keys, but they refuse this name.</summary>
+    private const string SecondVersionMark = "$v2:";
 
     public static Catalog Read(IPageReader pages)
     {
@@ -38,8 +41,11 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         while (BinaryPrimitives.TryReadInt32LittleEndian(rest, out int root) && root != 0)
         {
             int end = DefinitionHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(rest[5..]);
-            var fields = OrderedField.ParseList(Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]));
-            indexes.Add(new StoredIndex(fields, (IndexTraits)rest[4], root));
+            string name = Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]);
+            var version = name.StartsWith(SecondVersionMark, StringComparison.Ordinal) ? KeyVersion.Second : KeyVersion.First;
+            if (version == KeyVersion.Second) name = name[SecondVersionMark.Length..];
+            if (name.StartsWith('$')) throw BucketException.Corrupt($"the index {name} has a version that this build does not read");
+            indexes.Add(new StoredIndex(OrderedField.ReadList(name), (IndexTraits)rest[4], root, version));
             rest = rest[end..];
         }
 
@@ -53,7 +59,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         var rest = meta.Catalog[CatalogCounters.Size..];
         foreach (var index in Indexes)
         {
-            if (rest.Length < DefinitionHeaderSize || !Encoding.UTF8.TryGetBytes(index.Name, rest[DefinitionHeaderSize..], out int length))
+            string name = index.Version == KeyVersion.Second ? SecondVersionMark + index.Name : index.Name;
+            if (rest.Length < DefinitionHeaderSize || !Encoding.UTF8.TryGetBytes(name, rest[DefinitionHeaderSize..], out int length))
                 throw BucketException.Invalid($"the index definitions exceed {meta.Catalog.Length - CatalogCounters.Size} bytes");
             BinaryPrimitives.WriteInt32LittleEndian(rest, index.Root);
             rest[4] = (byte)index.Traits;

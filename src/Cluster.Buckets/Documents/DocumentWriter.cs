@@ -14,13 +14,15 @@ internal sealed class DocumentWriter
     private readonly List<StoredIndex> _indexes;
     private readonly List<byte[]> _oldKeys = [], _newKeys = [];
     private readonly CancellationToken _cancellation;
+    private readonly KeyVersion _newIndexes;
     private CatalogCounters _counters;
 
-    public DocumentWriter(PageTransaction pages, Catalog catalog, long changeBytes, DateTimeOffset now, CancellationToken cancellation)
+    public DocumentWriter(PageTransaction pages, Catalog catalog, BucketOptions options, CancellationToken cancellation)
     {
-        (_pages, _counters, _indexes, Now, _cancellation) = (pages, catalog.Counters, [.. catalog.Indexes], now, cancellation);
+        (_pages, _counters, _indexes, _cancellation) = (pages, catalog.Counters, [.. catalog.Indexes], cancellation);
+        (Now, _newIndexes) = (options.Time.GetUtcNow(), options.NewIndexes());
         _trees = new TreeWriter(pages, cancellation);
-        _changes = new ChangeLog(_trees, changeBytes, now);
+        _changes = new ChangeLog(_trees, options.ChangeBytes, Now);
     }
 
     public DateTimeOffset Now { get; }
@@ -61,8 +63,8 @@ internal sealed class DocumentWriter
 
     public bool EnsureIndex(string fields, bool unique, bool sparse)
     {
-        var index = new StoredIndex(
-            OrderedField.ParseList(fields), (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0), 0);
+        var traits = (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0);
+        var index = new StoredIndex(FieldsOf(fields), traits, 0, _newIndexes);
         if (_indexes.Find(other => other.Name == index.Name) is { } existing)
         {
             if (index.Name == RawBson.IdName || (existing.IsUnique == unique && existing.IsSparse == sparse)) return false;
@@ -72,14 +74,13 @@ internal sealed class DocumentWriter
         Initialize();
         _indexes.Add(index with { Root = _trees.Create(PageType.Index) });
         Catalog.Write(_pages.Meta);
-        for (long next = 1; next <= _counters.LastRecord;)
-            foreach (var (key, record) in ReadSortedRun(ref next)) AddEntry(_indexes[^1], key, record);
+        Fill(_indexes.Count - 1);
         return true;
     }
 
     public bool DropIndex(string fields)
     {
-        string name = string.Join<OrderedField>(',', OrderedField.ParseList(fields));
+        string name = string.Join<OrderedField>(',', FieldsOf(fields));
         int position = _indexes.FindIndex(index => index.Name == name);
         if (position == 0) throw BucketException.Invalid("the index of _id cannot be dropped");
         if (position < 0) return false;
@@ -88,15 +89,45 @@ internal sealed class DocumentWriter
         return true;
     }
 
-    /// <summary>Rewrites all trees without free space. Must be the first change.</summary>
+    /// <summary>Rewrites all trees without free space, and indexes in the newest version. Must be the first change.</summary>
     public void Rebuild(IPageReader source)
     {
         if (source.PageCount == 0) return;
         _pages.Truncate();
         _counters.DocumentRoot = _trees.Copy(source, _counters.DocumentRoot);
         _counters.ChangeRoot = _trees.Copy(source, _counters.ChangeRoot);
-        for (int i = 0; i < _indexes.Count; i++) _indexes[i] = _indexes[i] with { Root = _trees.Copy(source, _indexes[i].Root) };
+        for (int i = 0; i < _indexes.Count; i++)
+        {
+            var old = _indexes[i];
+            if (old.Version >= _newIndexes || !TryUpgrade(i)) _indexes[i] = old with { Root = _trees.Copy(source, old.Root) };
+        }
     }
+
+    /// <summary>False if the documents do not fit the new version, in which an element without the field has the key null.</summary>
+    private bool TryUpgrade(int position)
+    {
+        var options = _indexes[position].Traits & (IndexTraits.Unique | IndexTraits.Sparse);
+        _indexes[position] = new StoredIndex(_indexes[position].Fields, options, _trees.Create(PageType.Index), _newIndexes);
+        try
+        {
+            Catalog.Write(_pages.Meta);
+            Fill(position);
+            return true;
+        }
+        catch (BucketException e) when (e.Error is BucketError.DuplicateKey or BucketError.InvalidInput)
+        {
+            _trees.Drop(_indexes[position].Root);
+            return false;
+        }
+    }
+
+    private void Fill(int position)
+    {
+        for (long next = 1; next <= _counters.LastRecord;)
+            foreach (var (key, record) in ReadSortedRun(position, ref next)) AddEntry(_indexes[position], key, record);
+    }
+
+    private OrderedField[] FieldsOf(string text) => _indexes.Find(index => index.Name == text)?.Fields ?? OrderedField.ParseList(text);
 
     private static byte[] KeepId(byte[] before, byte[] after)
     {
@@ -113,7 +144,7 @@ internal sealed class DocumentWriter
     {
         if (_pages.PageCount > 0) return;
         (_counters.DocumentRoot, _counters.ChangeRoot) = (_trees.Create(PageType.Data), _trees.Create(PageType.Data));
-        _indexes[0] = _indexes[0] with { Root = _trees.Create(PageType.Index) };
+        _indexes[0] = new StoredIndex(_indexes[0].Fields, IndexTraits.Unique, _trees.Create(PageType.Index), _newIndexes);
     }
 
     private byte[] Load(long record)
@@ -169,11 +200,11 @@ internal sealed class DocumentWriter
             { Length: > 200 } text => string.Concat(text.EnumerateRunes().Take(200)) + "...",
             var text => text,
         };
-        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name} already has {shown}");
+        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name} already has {shown}{index.Hint}");
     }
 
-    /// <summary>Keys for the newest index, from a record on. Adding them in order visits each page of the index once per run.</summary>
-    private List<(byte[] Key, long Record)> ReadSortedRun(ref long next)
+    /// <summary>Keys for an index, from a record on. Adding them in order visits each page of the index once per run.</summary>
+    private List<(byte[] Key, long Record)> ReadSortedRun(int position, ref long next)
     {
         var run = new List<(byte[] Key, long Record)>();
         var start = new NumberKey(next);
@@ -183,7 +214,7 @@ internal sealed class DocumentWriter
         {
             _cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(documents.Key);
-            AddTraits(_indexes.Count - 1, _indexes[^1].GetKeys(documents.Value, record, _newKeys));
+            AddTraits(position, _indexes[position].GetKeys(documents.Value, record, _newKeys));
             foreach (byte[] key in _newKeys) run.Add((key, record));
         }
 

@@ -15,15 +15,18 @@ internal enum IndexTraits : byte
 
     /// <summary>Some key was truncated, so the index is not fully ordered.</summary>
     LongKeys = 8,
+
+    /// <summary>Fields have shared an array of several elements, so not every combination of their values has a key.</summary>
+    SharedArrays = 16,
 }
 
 /// <summary>A unique index maps a key to a record number. Any other appends the number to the key and has no values.</summary>
-internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, int Root)
+internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, int Root, KeyVersion Version)
 {
     /// <summary>A longer key is truncated and gets its SHA-256, which keeps it distinct.</summary>
     public const int KeySizeMax = 512;
 
-    private const int CombinationsMax = 100_000;
+    private KeyRows? _rows;
 
     public string Name { get; } = string.Join<OrderedField>(',', Fields);
 
@@ -35,6 +38,19 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
 
     public bool HasLongKeys => Traits.HasFlag(IndexTraits.LongKeys);
 
+    /// <summary>For a refusal that the second version might not give.</summary>
+    public string Hint => Version == KeyVersion.First && Fields.CountBy(other => other.Path.Names[0]).Any(name => name.Value > 1)
+        ? "; this index of an earlier release mixes the elements of an array, until a vacuum rebuilds it"
+        : "";
+
+    /// <summary>Keeps the distinct keys of values that are not missing.</summary>
+    public static void ShortenPresent(List<byte[]> keys)
+    {
+        keys.RemoveAll(OrderedField.IsMissing);
+        for (int i = 0; i < keys.Count; i++) keys[i] = Shorten(keys[i]);
+        KeyOrder.SortDistinct(keys);
+    }
+
     public long RecordAt(TreeCursor entry) => NumberKey.Read(IsUnique ? entry.Value : entry.Key);
 
     /// <summary>Replaces the list's content by the sorted tree keys of a document. Returns the traits that they require.</summary>
@@ -42,10 +58,10 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     {
         keys.Clear();
         if (document.IsEmpty) return IndexTraits.None;
-        bool hasValue = Fields[0].GetKeys(document, keys);
-        foreach (var field in Fields.AsSpan(1)) hasValue |= Combine(document, field, keys);
-        if (IsSparse && !hasValue) keys.Clear();
-        var traits = keys.Count > 1 ? IndexTraits.Arrays : IndexTraits.None;
+        var traits = IndexTraits.None;
+        bool leavesOut = Collect(RawValue.Document(document), keys, ref traits);
+        KeyOrder.SortDistinct(keys);
+        if (keys.Count > (leavesOut ? 0 : 1)) traits |= IndexTraits.Arrays;
         var number = new NumberKey(record);
         for (int i = 0; i < keys.Count; i++)
         {
@@ -59,15 +75,24 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
 
     private static byte[] Shorten(byte[] key) => key.Length <= KeySizeMax ? key : [.. key.AsSpan(0, KeySizeMax), .. SHA256.HashData(key)];
 
-    private bool Combine(ReadOnlySpan<byte> document, OrderedField field, List<byte[]> keys)
+    /// <summary>Returns whether a key was left out because the index is sparse.</summary>
+    private bool Collect(RawValue document, List<byte[]> keys, ref IndexTraits traits)
     {
-        List<byte[]> prefixes = keys.ConvertAll(Shorten), suffixes = [];
-        bool hasValue = field.GetKeys(document, suffixes);
-        if ((long)prefixes.Count * suffixes.Count > CombinationsMax)
-            throw BucketException.Invalid($"the arrays of a document yield more than {CombinationsMax} keys for the index {Name}");
-        keys.Clear();
-        foreach (byte[] suffix in suffixes.ConvertAll(Shorten))
-            foreach (byte[] prefix in prefixes) keys.Add([.. prefix, .. suffix]);
-        return hasValue;
+        if (Fields is [var only])
+        {
+            only.GetKeys(document, keys, Version);
+            return IsSparse && keys.RemoveAll(OrderedField.IsMissing) > 0;
+        }
+
+        var rows = (_rows ??= new KeyRows(this, Fields.Index())).Of(document, ref traits);
+        foreach (var row in rows)
+        {
+            if (IsSparse && Array.TrueForAll(row, key => OrderedField.IsMissing(key!))) continue;
+            byte[] joined = [.. row[0]!, .. row[1]!];
+            foreach (byte[]? next in row.AsSpan(2)) joined = [.. Shorten(joined), .. next!];
+            keys.Add(joined);
+        }
+
+        return keys.Count < rows.Count;
     }
 }

@@ -1,8 +1,12 @@
+using MongoDB.Bson;
+
 namespace Cluster.Buckets;
 
 /// <summary>A validated query, independent of any bucket.</summary>
 internal sealed class CompiledQuery(BucketQuery? query)
 {
+    private readonly BucketQuery? _query = query;
+
     public AndFilter Filter { get; } = FilterParser.Parse(query?.Filter);
 
     public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
@@ -15,6 +19,13 @@ internal sealed class CompiledQuery(BucketQuery? query)
 
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;
+
+    /// <inheritdoc cref="BucketQuery.OtherId"/>
+    public BsonValue? OtherId => _query is { Filter.ElementCount: 1 } ? _query.OtherId : null;
+
+    public CompiledQuery FilterAlone => new(_query!.Filter);
+
+    public CompiledQuery WithId(BsonValue id) => new(_query! with { Filter = BucketQuery.ById(id).Filter });
 
     private static long NotNegative(long value, string name) =>
         value >= 0 ? value : throw BucketException.Invalid($"the {name} must not be negative");

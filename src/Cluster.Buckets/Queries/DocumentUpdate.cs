@@ -18,15 +18,17 @@ internal sealed class DocumentUpdate
         {
             if (element.Name == "$unset")
             {
-                _unsets.AddRange(NamesOf(element.Value).Select(name => new FieldPath(name)));
+                _unsets.AddRange(NamesOf(element.Value).Select(FieldPath.Parse));
                 continue;
             }
 
             if (element.Name is ['$', ..] and not "$set")
                 throw BucketException.Invalid($"unknown update operator {element.Name}; expected $set, $unset or a field");
             foreach (var set in element.Name == "$set" ? JsonInput.AsDocument(element.Value, "$set") : new BsonDocument(element))
-                _sets.Add((new FieldPath(set.Name), _expressions.Compile(set.Value, 1)));
+                _sets.Add((FieldPath.Parse(set.Name), _expressions.Compile(set.Value, 1)));
         }
+
+        CheckConflicts();
     }
 
     public static BsonValue? Child(BsonValue? parent, string name) => parent switch
@@ -55,6 +57,22 @@ internal sealed class DocumentUpdate
         }
 
         return document;
+    }
+
+    /// <summary>Refuses a step that would undo a value which an earlier one has set.</summary>
+    private void CheckConflicts()
+    {
+        var later = _unsets.Select(path => path.Text).ToHashSet();
+        foreach (var (path, _) in Enumerable.Reverse(_sets))
+        {
+            for (int end = path.Text.Length; end > 0; end = path.Text.LastIndexOf('.', end - 1))
+            {
+                if (later.Contains(path.Text[..end]))
+                    throw BucketException.Invalid($"the update sets {path.Text}, and also replaces or removes {path.Text[..end]}");
+            }
+
+            later.Add(path.Text);
+        }
     }
 
     private static BsonValue Set(BsonValue parent, string name, BsonValue value, FieldPath path)

@@ -39,9 +39,9 @@ internal sealed class NotFilter(Filter inner) : Filter
 
 internal sealed class ExistsFilter(FieldPath path) : Filter, IValueTest
 {
-    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(document, this, out _);
+    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(RawValue.Document(document), this);
 
-    public bool Accepts(RawValue value) => true;
+    public bool Accepts(RawValue value) => value.Exists;
 }
 
 /// <summary>Matches if a value at the path passes the test, or an element of it. A missing field counts as null.</summary>
@@ -51,10 +51,11 @@ internal abstract class ValueFilter(FieldPath path) : Filter, IValueTest
 
     public bool MatchesNull => Test(new RawValue(BsonType.Null, []));
 
-    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(document, this, out bool found) || (!found && MatchesNull);
+    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(RawValue.Document(document), this);
 
     public bool Accepts(RawValue value)
     {
+        if (!value.Exists) return MatchesNull;
         if (value.Type != BsonType.Array) return Test(value);
         foreach (var element in value)
             if (Test(element)) return true;
@@ -72,12 +73,26 @@ internal sealed class SuffixFilter(FieldPath path, byte[] suffix) : ValueFilter(
 /// <param name="intervals">One interval within a type, or any number of ascending points.</param>
 internal sealed class IntervalFilter(FieldPath path, params KeyInterval[] intervals) : ValueFilter(path)
 {
-    public KeyInterval[] Intervals => intervals;
+    private BsonValue[]? _points;
 
     public bool IsPoints => intervals is [] or [{ IsPoint: true }, ..];
 
     /// <summary>An index has the elements of an array, not the array itself.</summary>
     public bool ComparesArrays { get; } = Array.Exists(intervals, interval => interval.Low[0] == KeyBuffer.ArrayRank);
+
+    public static IntervalFilter AnyOf(FieldPath path, IEnumerable<BsonValue> values) =>
+        new(path, PointsOf(values, KeyVersion.Second)) { _points = [.. values.Select(value => value.DeepClone())] };
+
+    /// <summary>Intervals that contain the key of every matching value in an index of that version.</summary>
+    public KeyInterval[] IntervalsIn(KeyVersion version) =>
+        version == KeyVersion.Second ? intervals : _points is null ? [intervals[0].Widen()] : PointsOf(_points, version);
+
+    private static KeyInterval[] PointsOf(IEnumerable<BsonValue> values, KeyVersion version)
+    {
+        var keys = values.Select(value => KeyBuffer.Encode(value, version)).ToList();
+        KeyOrder.SortDistinct(keys);
+        return [.. keys.Select(KeyInterval.Point)];
+    }
 
     protected override bool Test(RawValue value)
     {

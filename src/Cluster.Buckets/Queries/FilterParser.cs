@@ -16,7 +16,7 @@ internal static class FilterParser
             else if (name == "$or") parts.Add(new OrFilter(Branches(name, value, depth)));
             else if (name == "$nor") parts.Add(new NotFilter(new OrFilter(Branches(name, value, depth))));
             else if (name.StartsWith('$')) throw BucketException.Invalid($"unknown operator {name}; expected a field, $and, $or or $nor");
-            else AddField(parts, new FieldPath(name), value);
+            else AddField(parts, FieldPath.Parse(name), value);
         }
 
         return new AndFilter(parts);
@@ -24,9 +24,28 @@ internal static class FilterParser
 
     private static void AddField(List<Filter> parts, FieldPath path, BsonValue value)
     {
+        if (value is not BsonDocument operators || !operators.Names.Any(name => name.StartsWith('$')))
+        {
+            CheckIsData(path, value, 0);
+            parts.Add(Parse(path, "$eq", value));
+            return;
+        }
+
+        foreach (var element in operators)
+        {
+            parts.Add(Parse(path, element.Name, element.Value));
+            if (element.Name != "$eq") CheckIsData(path, element.Value, 0);
+        }
+    }
+
+    /// <summary>Syntax that is compared as a value equals nothing, so its negation would match every document.</summary>
+    private static void CheckIsData(FieldPath path, BsonValue value, int depth)
+    {
+        RawBson.CheckDepth(depth);
         if (value.IsBsonRegularExpression) throw BucketException.Invalid("patterns are not supported; use $startsWith or $endsWith");
-        if (value is not BsonDocument operators || !operators.Names.Any(name => name.StartsWith('$'))) parts.Add(Parse(path, "$eq", value));
-        else foreach (var element in operators) parts.Add(Parse(path, element.Name, element.Value));
+        if (value is BsonDocument { ElementCount: > 0 } inner && inner.Names.All(name => name is ['$', ..] and not "$ref"))
+            throw BucketException.Invalid($"{inner.GetElement(0).Name} is not supported inside a value for {path.Text}; for data, use $eq");
+        foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) CheckIsData(path, part, depth + 1);
     }
 
     private static AndFilter[] Branches(string name, BsonValue value, int depth) => value is BsonArray { Count: > 0 } branches
@@ -37,7 +56,7 @@ internal static class FilterParser
     {
         switch (name)
         {
-            case "$eq": return new IntervalFilter(path, KeyInterval.Point(KeyBuffer.Encode(operand)));
+            case "$eq": return IntervalFilter.AnyOf(path, [operand]);
             case "$ne": return new NotFilter(Parse(path, "$eq", operand));
             case "$lt" or "$lte":
                 byte[] high = KeyBuffer.Encode(operand);
@@ -46,9 +65,7 @@ internal static class FilterParser
                 byte[] low = KeyBuffer.Encode(operand);
                 return new IntervalFilter(path, new KeyInterval(low, name == "$gte", low[..1], true));
             case "$in" or "$nin":
-                var keys = KeysOf(operand) ?? throw Needs("an array");
-                KeyOrder.SortDistinct(keys);
-                var points = new IntervalFilter(path, [.. keys.Select(KeyInterval.Point)]);
+                var points = IntervalFilter.AnyOf(path, operand as BsonArray ?? throw Needs("an array"));
                 return name == "$in" ? points : new NotFilter(points);
             case "$between":
                 return KeysOf(operand) is [var from, var to] && from[0] == to[0]

@@ -11,6 +11,11 @@ internal readonly record struct KeyInterval(byte[] Low, bool IncludesLow, byte[]
     public int Locate(ReadOnlySpan<byte> key) =>
         Compare(key, Low) < (IncludesLow ? 0 : 1) ? -1 : Compare(key, High) > (IncludesHigh ? 0 : -1) ? 1 : 0;
 
+    /// <summary>Cuts the bounds to what both versions of keys share.</summary>
+    public KeyInterval Widen() => KeyBuffer.SharedLength(Low[0]) is { } length
+        ? new(Low[..Math.Min(length, Low.Length)], true, High[..Math.Min(length, High.Length)], true)
+        : this;
+
     /// <summary>The index keys of this interval after the keys of earlier fields. A bound that is too long widens the range.</summary>
     public KeyRange ToRange(byte[] prefix, bool descending)
     {

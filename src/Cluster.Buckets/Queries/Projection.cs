@@ -19,7 +19,7 @@ internal sealed class Projection(bool picks)
             throw BucketException.Invalid("a query that picks fields can omit only _id");
         var root = new Projection(pick is not null);
         foreach (string path in pick is null ? omit! : omit is null ? pick.Append(RawBson.IdName) : pick)
-            new FieldPath(path).Names.Aggregate(root, (node, name) => node.Add(Encoding.UTF8.GetBytes(name)))._isWhole = true;
+            FieldPath.Parse(path).Names.Aggregate(root, (node, name) => node.Add(Encoding.UTF8.GetBytes(name)))._isWhole = true;
         return root;
     }
 

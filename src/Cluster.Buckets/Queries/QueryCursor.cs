@@ -18,10 +18,17 @@ internal sealed class QueryCursor : IDisposable
 
     public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
     {
+        if (query.OtherId is { } other)
+        {
+            using var exact = new QueryCursor(pages, catalog, query.FilterAlone, cancellation);
+            if (!exact.MoveNext()) query = query.WithId(other);
+        }
+
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         _scans = QueryPlanner.Plan(query.Filter, query.Sort, catalog.Indexes);
         _documents = pages.PageCount == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
         var matches = _documents is null ? [] : _scans.Length == 0 ? ScanDocuments(_documents) : ScanIndexes();
+        if (_scans is [{ Direction: not 0, Index.Version: KeyVersion.First }]) matches = SortTies(matches);
         _matches = (SortsInMemory ? Sort(matches) : matches).GetEnumerator();
     }
 
@@ -86,6 +93,40 @@ internal sealed class QueryCursor : IDisposable
         }
     }
 
+    /// <summary>An index of the first version orders numbers only by their nearest double.</summary>
+    private IEnumerable<long> SortTies(IEnumerable<long> matches)
+    {
+        var keys = new List<byte[]>();
+        using var next = matches.GetEnumerator();
+        bool more = next.MoveNext();
+        while (more)
+        {
+            NumberKey.GoTo(_documents!, next.Current);
+            foreach (long record in RoundedKey(keys) is { } key ? Sort(Ties(key)) : Ties(null)) yield return record;
+        }
+
+        IEnumerable<long> Ties(byte[]? key)
+        {
+            do yield return next.Current;
+            while ((more = next.MoveNext()) && key is not null && key.AsSpan().SequenceEqual(RoundedKey(keys)));
+        }
+    }
+
+    /// <summary>The document's sort key as far as both versions agree; null if they do to its end.</summary>
+    private byte[]? RoundedKey(List<byte[]> keys)
+    {
+        byte[] key = [];
+        foreach (var field in _query.Sort)
+        {
+            field.GetKeys(RawValue.Document(_documents!.Value), keys);
+            int? length = KeyBuffer.SharedLength(field.IsDescending ? (byte)~keys[0][0] : keys[0][0]);
+            key = [.. key, .. keys[0].AsSpan(0, length ?? keys[0].Length)];
+            if (length is not null) return key;
+        }
+
+        return null;
+    }
+
     private bool Examine()
     {
         _cancellation.ThrowIfCancellationRequested();
@@ -96,6 +137,7 @@ internal sealed class QueryCursor : IDisposable
     private IEnumerable<long> Sort(IEnumerable<long> matches)
     {
         var first = new PriorityQueue<byte[], byte[]>(KeyOrder.Descending);
+        using var lease = new MemoryLease(MemoryBudget.OfProcess);
         long bytes = 0;
         var keys = new List<byte[]>();
         foreach (long _ in matches)
@@ -104,17 +146,17 @@ internal sealed class QueryCursor : IDisposable
             var document = _documents!.Value;
             foreach (var field in _query.Sort)
             {
-                field.GetKeys(document, keys);
-                key = [.. key, .. keys[0]];
+                field.GetKeys(RawValue.Document(document), keys);
+                key = [.. key, .. keys.Min(KeyOrder.Ascending)!];
             }
 
             key = [.. key, .. _documents.Key];
             bytes += BytesPerSortEntry + key.Length;
             if (first.Count - _query.Offset < _query.Limit) first.Enqueue(key, key);
             else bytes -= BytesPerSortEntry + first.EnqueueDequeue(key, key).Length;
-            if (bytes > _query.SortBytesMax)
+            if (bytes > _query.SortBytesMax || !lease.TryCover(bytes))
                 throw BucketException.Invalid(
-                    $"the sort needs more than {_query.SortBytesMax >> 20} MiB; add an index, a filter or a limit");
+                    $"the sort needs more than {Math.Min(bytes, _query.SortBytesMax) >> 20} MiB; add an index, a filter or a limit");
         }
 
         foreach (var (key, _) in first.UnorderedItems.OrderBy(item => item.Priority, KeyOrder.Ascending))

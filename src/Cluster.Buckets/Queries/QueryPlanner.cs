@@ -42,7 +42,7 @@ internal static class QueryPlanner
 
     private static IndexScan? Consider(StoredIndex index, AndFilter filter, OrderedField[] sort)
     {
-        if (Narrowest(filter, index.Fields[0]) is null)
+        if (Narrowest(index, filter, index.Fields[0]) is null)
         {
             return !index.IsSparse && DirectionOf(index, 0, sort) is not 0 and var only
                 ? new IndexScan(index, [KeyRange.All], false, only, OrderScore)
@@ -55,16 +55,17 @@ internal static class QueryPlanner
         bool excludesMissing = !index.IsSparse, isPoints = true;
         foreach (var field in index.Fields)
         {
-            if (Narrowest(filter, field) is not { } condition) break;
-            if (prefixes.Count > 1 && (long)prefixes.Count * condition.Intervals.Length > CombinationsMax) break;
+            if (Narrowest(index, filter, field) is not { } condition || SharesElements(index, points)) break;
+            var intervals = condition.IntervalsIn(index.Version);
+            if (prefixes.Count > 1 && (long)prefixes.Count * intervals.Length > CombinationsMax) break;
             excludesMissing = excludesMissing || !condition.MatchesNull;
             ranges.Clear();
             foreach (byte[] prefix in prefixes)
-                foreach (var interval in condition.Intervals) ranges.Add(interval.ToRange(prefix, field.IsDescending));
+                foreach (var interval in intervals) ranges.Add(interval.ToRange(prefix, field.IsDescending));
             if (!(isPoints = condition.IsPoints))
             {
                 // Different elements of an array may satisfy different conditions, so only one condition can bound such an index.
-                score += !index.HasArrays && Intersect(ranges, prefixes, filter, field, condition) ? 2 * RangeScore : RangeScore;
+                score += !index.HasArrays && Intersect(index, ranges, prefixes, filter, field, condition) ? 2 * RangeScore : RangeScore;
                 break;
             }
 
@@ -79,23 +80,36 @@ internal static class QueryPlanner
         return new IndexScan(index, Normalize(ranges), isPoints, direction, direction == 0 ? score : score + OrderScore);
     }
 
-    private static IntervalFilter? ConditionOn(Filter part, OrderedField field) =>
-        part is IntervalFilter { ComparesArrays: false } condition && condition.Path.Text == field.Path.Text ? condition : null;
+    /// <summary>The conditions on two fields of one array may be met by different elements, which no key combines.</summary>
+    private static bool SharesElements(StoredIndex index, int column) =>
+        index.Traits.HasFlag(IndexTraits.SharedArrays) && KeyRows.ParentOf(index.Fields[column].Path) is { } parent
+        && index.Fields.Take(column).Any(earlier => KeyRows.ParentOf(earlier.Path) == parent);
 
-    private static IntervalFilter? Narrowest(AndFilter filter, OrderedField field)
+    /// <summary>Whether an element without the field may have no key.</summary>
+    private static bool MayLackNulls(StoredIndex index, OrderedField field) =>
+        index.Version == KeyVersion.First && KeyRows.ParentOf(field.Path) is not null;
+
+    private static IntervalFilter? ConditionOn(StoredIndex index, Filter part, OrderedField field) =>
+        part is IntervalFilter { ComparesArrays: false } condition && condition.Path.Text == field.Path.Text
+        && !(MayLackNulls(index, field) && condition.MatchesNull)
+            ? condition
+            : null;
+
+    private static IntervalFilter? Narrowest(StoredIndex index, AndFilter filter, OrderedField field)
     {
         IntervalFilter? best = null;
         foreach (var part in filter.Parts)
-            if (ConditionOn(part, field) is { } condition && (best is null || (condition.IsPoints && !best.IsPoints))) best = condition;
+            if (ConditionOn(index, part, field) is { } next && (best is null || (next.IsPoints && !best.IsPoints))) best = next;
         return best;
     }
 
-    private static bool Intersect(List<KeyRange> ranges, List<byte[]> prefixes, AndFilter filter, OrderedField field, Filter applied)
+    private static bool Intersect(
+        StoredIndex index, List<KeyRange> ranges, List<byte[]> prefixes, AndFilter filter, OrderedField field, Filter applied)
     {
         bool narrowed = false;
         foreach (var part in filter.Parts)
         {
-            if (part == applied || ConditionOn(part, field) is not { Intervals: [var interval] }) continue;
+            if (part == applied || ConditionOn(index, part, field)?.IntervalsIn(index.Version) is not [var interval]) continue;
             for (int i = 0; i < ranges.Count; i++) ranges[i] = ranges[i].Intersect(interval.ToRange(prefixes[i], field.IsDescending));
             narrowed = true;
         }
@@ -120,7 +134,7 @@ internal static class QueryPlanner
     /// <param name="constants">The number of leading fields that the filter fixes to one value.</param>
     private static int DirectionOf(StoredIndex index, int constants, OrderedField[] sort)
     {
-        if (sort.Length == 0 || index.HasArrays || index.HasLongKeys) return 0;
+        if (sort.Length == 0 || index.HasArrays || index.HasLongKeys || sort.Any(field => MayLackNulls(index, field))) return 0;
         for (int skip = 0; skip <= constants && skip + sort.Length <= index.Fields.Length; skip++)
         {
             int sum = sort.Zip(

@@ -20,7 +20,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
             case BsonString { Value: "$$now" }:
                 return _ => new BsonDateTime(now.ToUnixTimeMilliseconds());
             case BsonString { Value: ['$', '.', .. var path] }:
-                string[] names = new FieldPath(path).Names;
+                string[] names = FieldPath.Parse(path).Names;
                 return document => Copy(names.Aggregate((BsonValue?)document, DocumentUpdate.Child) ?? BsonNull.Value);
             case BsonArray array:
                 var items = array.Select(item => Compile(item, depth + 1)).ToList();
@@ -88,7 +88,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
                 if (a is BsonDateTime to && b is BsonDateTime from && sign < 0)
                     return to.MillisecondsSinceEpoch - from.MillisecondsSinceEpoch;
                 if (!a.IsNumeric || !b.IsNumeric) throw BucketException.Invalid($"cannot add or subtract {a.BsonType} and {b.BsonType}");
-                if (a.IsDecimal128 || b.IsDecimal128) return new BsonDecimal128(a.ToDecimal() + sign * b.ToDecimal());
+                if (a.IsDecimal128 || b.IsDecimal128) return ExactNumber.Of(a).Add(ExactNumber.Of(b), sign).ToDecimal128();
                 if (a.IsDouble || b.IsDouble) return a.ToDouble() + sign * b.ToDouble();
                 long sum = sign > 0 ? a.ToInt64() + b.ToInt64() : a.ToInt64() - b.ToInt64();
                 return a.IsInt32 && b.IsInt32 && sum is >= int.MinValue and <= int.MaxValue ? new BsonInt32((int)sum) : new BsonInt64(sum);

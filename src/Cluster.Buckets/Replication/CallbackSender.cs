@@ -13,6 +13,9 @@ internal sealed class CallbackSender : IDisposable
     /// <summary>Rare, because an outage that ends at just that attempt costs a needless full copy.</summary>
     private const int StallsPerFullCopy = 30;
 
+    /// <summary>An idle primary sends nothing, so only the replica's cursor can show that it has been replaced.</summary>
+    private const int TicksPerFetch = 5;
+
     private readonly BatchSource _source;
     private readonly Func<ReplicationBatch, CancellationToken, Task<ReplicationResult>> _callback;
     private readonly ReplicationOptions _options;
@@ -23,6 +26,8 @@ internal sealed class CallbackSender : IDisposable
     private ReplicationCursor? _next;
     private Task _lastCall = Task.CompletedTask;
     private int _isSignaled;
+    private bool _isFetchDue;
+    private long _ticks;
 
     /// <summary>Failures since the last accepted batch.</summary>
     private long _stalls;
@@ -35,10 +40,17 @@ internal sealed class CallbackSender : IDisposable
     {
         options.Validate();
         (_source, _callback, _options) = (source, callback, options);
-        _timer = new Timer(_ => Signal(), null, options.Interval, options.Interval);
+        _timer = new Timer(_ => Tick(), null, options.Interval, options.Interval);
     }
 
     public ReplicationStatus Status => _status;
+
+    /// <summary>An attempt that trusts no earlier acknowledgement, if it can ask the replica.</summary>
+    public Task<ReplicationResult> FlushAsync()
+    {
+        Volatile.Write(ref _isFetchDue, true);
+        return SendAsync();
+    }
 
     /// <summary>Starts an attempt in the background, unless one is already waiting for its turn.</summary>
     public void Signal()
@@ -50,7 +62,7 @@ internal sealed class CallbackSender : IDisposable
     public async Task<ReplicationResult> SendAsync(bool isSignaled = false)
     {
         await _turn.WaitAsync().ConfigureAwait(false);
-        if (isSignaled) Volatile.Write(ref _isSignaled, 0);
+        if (isSignaled) Interlocked.Exchange(ref _isSignaled, 0);
         try
         {
             return Record(_isDisposed ? ReplicationResult.ReplicaUnavailable : await TransferAsync().ConfigureAwait(false), null);
@@ -83,9 +95,21 @@ internal sealed class CallbackSender : IDisposable
         _ => ReplicationResult.UnknownError,
     };
 
+    private void Tick()
+    {
+        if (Interlocked.Increment(ref _ticks) % TicksPerFetch == 0) Volatile.Write(ref _isFetchDue, true);
+        Signal();
+    }
+
     private async Task<ReplicationResult> TransferAsync()
     {
-        if ((_next is null || _status.Alarm) && _options.ReplicaCursor is { } fetch) _next = await CallAsync(fetch).ConfigureAwait(false);
+        bool isDue = Interlocked.Exchange(ref _isFetchDue, false) || _next is null || _status.Failures > 0;
+        if (isDue && _options.ReplicaCursor is { } fetch && await CallAsync(fetch).ConfigureAwait(false) is var cursor && cursor != _next)
+        {
+            _basis?.Dispose();
+            (_basis, _next) = (null, cursor);
+        }
+
         var snapshot = _source.ReadAll(_next ?? default, _options.MaxBatchBytes, _basis, out var batches);
         try
         {

@@ -13,7 +13,10 @@ public sealed record ReplicationOptions
     /// <summary>A call that takes longer is cancelled and counts as <see cref="ReplicationResult.TimeoutError"/>.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Fetches the replica's cursor, at the start and during an alarm. Without it, the first transfer has all pages.</summary>
+    /// <summary>
+    /// Fetches the replica's cursor: at the start, on each flush, after a failure and at every fifth interval. Without it, the first
+    /// transfer has all pages, and only the next write shows that a replica has been replaced.
+    /// </summary>
     public Func<CancellationToken, Task<ReplicationCursor>>? ReplicaCursor { get; init; }
 
     /// <summary>Called when the alarm is raised and when it is cleared.</summary>

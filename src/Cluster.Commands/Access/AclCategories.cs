@@ -61,7 +61,7 @@ public static class AclCategories
     {
         "sort" or "sort_ro" => AclCategory.Set | AclCategory.SortedSet | AclCategory.List | AclCategory.Dangerous,
         "keys" or "restore" or "flushall" or "flushdb" or "swapdb" => AclCategory.Keyspace | AclCategory.Dangerous,
-        "dbsize" => AclCategory.Keyspace,
+        "dbsize" or "dump.part" => AclCategory.Keyspace,
         "role" or "lastsave" => AclCategory.Admin | AclCategory.Dangerous,
         "wait" or "waitaof" or "readonly" or "readwrite" or "asking" => AclCategory.Connection,
         "cluster|policy" or "cluster|session" or "cluster|scope" or "cluster|bookmark" or "cluster|waitbookmark" or "cluster|staleness"

@@ -5,6 +5,10 @@ namespace Cluster.Commands;
 /// <summary>The rules `+x` and `-x` of a selector, in their order. The last one that covers a command decides.</summary>
 internal sealed class CommandRules
 {
+    /// <summary>Categories of Redis 8 that have no command here.</summary>
+    private static readonly string[] EmptyCategories =
+        ["@array", "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk"];
+
     private List<Rule> _rules = [];
     private bool _startsWithAll;
 
@@ -30,7 +34,7 @@ internal sealed class CommandRules
         var added = name.StartsWith('@')
             ? new Rule(allows, name, AclCategories.Find(name[1..]), null, null)
             : new Rule(allows, name, AclCategory.None, words[0], words.ElementAtOrDefault(1));
-        if (added is { Command: null, Category: AclCategory.None }) return false;
+        if (added is { Command: null, Category: AclCategory.None } && !EmptyCategories.Contains(name)) return false;
         _rules.RemoveAll(rule => rule.Name == name || rule.Command == name);
         _rules.Add(added);
         return true;

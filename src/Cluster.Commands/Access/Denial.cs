@@ -4,6 +4,7 @@ namespace Cluster.Commands;
 public enum DenialReason
 {
     Command,
+    Database,
     Key,
     Channel,
 
@@ -13,7 +14,7 @@ public enum DenialReason
 
 /// <summary>Why a user may not run a command.</summary>
 /// <param name="Command">The subcommand, if there is one.</param>
-/// <param name="Argument">The index of the key, the channel or the option of SORT.</param>
+/// <param name="Argument">The index of the database (0 for the selected one), the key, the channel or the option of SORT.</param>
 public readonly record struct Denial(DenialReason Reason, CommandInfo Command, int Argument)
 {
     /// <summary>The text without an error code.</summary>
@@ -26,6 +27,8 @@ public readonly record struct Denial(DenialReason Reason, CommandInfo Command, i
             DenialReason.Command => $"User {user} has no permissions to run the '{Command.Name}' command",
             DenialReason.SortPattern =>
                 $"{arguments.Text(Argument).ToUpperInvariant()} option of SORT denied due to insufficient ACL permissions.",
+            DenialReason.Database when namesObject => $"User {user} has no permissions to access database {arguments.Text(Argument)}",
+            DenialReason.Database => "No permissions to access database",
             _ when namesObject => $"User {user} has no permissions to access the '{arguments.Text(Argument)}' {kind}",
             _ => $"No permissions to access a {kind}",
         };

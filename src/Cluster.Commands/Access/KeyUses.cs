@@ -44,14 +44,15 @@ public static class KeyUses
         (Reads, null, "xreadgroup pfcount"),
         (ReadWrite | Insert, null, "append hsetnx linsert lpush lpushx rpush rpushx sadd pfadd xgroup|create xgroup|createconsumer"),
         (ReadWrite | Update, null, "expire expireat pexpire pexpireat persist setrange hset hmset lset zadd geoadd"),
-        (ReadWrite | Update, null, "xack xadd xclaim xsetid xgroup|setid"),
+        (ReadWrite | Update, null, "xack xadd xclaim xsetid xgroup|setid hexpire hexpireat hpexpire hpexpireat hpersist hsetex"),
         (ReadWrite | Delete, null, "hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore"),
-        (ReadWrite | Delete, null, "xautoclaim xdel xtrim xgroup|delconsumer xgroup|destroy"),
+        (ReadWrite | Delete, null, "xautoclaim xdel xdelex xackdel xtrim xgroup|delconsumer xgroup|destroy"),
         (Remove | Delete, null, "del unlink"),
-        (Replaces, null, "mset setex psetex restore"),
+        (Replaces, null, "mset msetex setex psetex restore restore-asking"),
         (Overwrite | Insert, null, "setnx msetnx"),
         (Takes, null, "getdel lpop rpop lmpop blpop brpop blmpop spop zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop"),
         (Takes, ReadWrite | Insert, "lmove blmove rpoplpush brpoplpush smove"),
+        (Takes, null, "hgetdel delifeq delex"),
         (Takes, Replaces, "rename"),
         (Takes, Overwrite | Insert, "renamenx"),
         (Reads, Replaces, "copy sort georadius georadiusbymember"),
@@ -64,20 +65,20 @@ public static class KeyUses
     public static (KeyUse First, KeyUse Others) Of(CommandInfo command) =>
         ByCommand.TryGetValue(command.Name, out var uses) ? uses : command.IsWrite ? (Modifies, Modifies) : (Reads, Reads);
 
-    /// <summary>SET without GET reads nothing, and BITFIELD with only GET writes nothing.</summary>
+    /// <summary>SET without GET or a comparison reads nothing, and BITFIELD with only GET writes nothing.</summary>
     public static (KeyUse First, KeyUse Others) Of(CommandInfo command, CommandArguments arguments) => command.Name switch
     {
-        "set" when !HasGet(arguments) => (Replaces, Replaces),
+        "set" when !ReadsValue(arguments) => (Replaces, Replaces),
         "bitfield" when HasOnlyGets(arguments) => (Reads, Reads),
         _ => Of(command),
     };
 
     public static string[] NamesOf(KeyUse use) => [.. Names.Where(entry => (use & entry.Use) != 0).Select(entry => entry.Name)];
 
-    private static bool HasGet(CommandArguments set)
+    private static bool ReadsValue(CommandArguments set)
     {
         for (int i = 3; i < set.Count; i++)
-            if (set.Is(i, "GET"u8)) return true;
+            if (set.Is(i, "GET"u8) || ValueCondition.At(set, i).IsPresent) return true;
         return false;
     }
 

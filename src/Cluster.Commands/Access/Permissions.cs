@@ -29,7 +29,7 @@ public sealed class Permissions(string user, Selector[] selectors)
 
     /// <summary>Returns null if the command is allowed. Otherwise it returns the denial of the selector that came farthest.</summary>
     /// <param name="keys">Working space, whose content is replaced.</param>
-    public Denial? Check(CommandInfo command, CommandArguments arguments, List<int> keys)
+    public Denial? Check(CommandInfo command, CommandArguments arguments, List<int> keys, int database = 0)
     {
         if ((command.Traits & CommandTraits.NoAuth) != 0) return null;
         var named = SubcommandTable.Resolve(command, arguments);
@@ -40,8 +40,8 @@ public sealed class Permissions(string user, Selector[] selectors)
         foreach (var selector in selectors)
         {
             if (!selector.AllowsCommand(command.Name, categories, arguments)) continue;
-            var found = CheckKeys(selector, named, arguments, keys) ?? CheckChannels(selector, named, arguments)
-                ?? CheckSort(selector, named, arguments);
+            var found = selector.Databases.Check(named, categories, arguments, database) ?? CheckKeys(selector, named, arguments, keys)
+                ?? CheckChannels(selector, named, arguments) ?? CheckSort(selector, named, arguments);
             if (found is not { } denial) return null;
             if ((denial.Reason, denial.Argument).CompareTo((farthest.Reason, farthest.Argument)) > 0) farthest = denial;
         }
@@ -53,6 +53,14 @@ public sealed class Permissions(string user, Selector[] selectors)
     {
         foreach (var selector in selectors)
             if (selector.AllowsChannel(channel, isPattern)) return true;
+        return false;
+    }
+
+    /// <summary>For reads that are no commands, such as those of a change feed.</summary>
+    internal bool AllowRead(int database, ReadOnlySpan<byte> key)
+    {
+        foreach (var selector in selectors)
+            if (selector.Databases.Allow(database) && selector.AllowsKey(key, KeyUse.Access)) return true;
         return false;
     }
 

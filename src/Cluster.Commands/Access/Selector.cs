@@ -18,6 +18,7 @@ public sealed class Selector
     private List<byte[]> _channels = [];
     private bool _hasAllKeys;
     private bool _hasAllChannels;
+    private DatabaseRules _databases;
 
     [Flags]
     private enum KeyRights
@@ -34,7 +35,9 @@ public sealed class Selector
 
     public string Channels => _hasAllChannels ? "&*" : string.Join(' ', _channels.Select(one => "&" + Encoding.Latin1.GetString(one)));
 
-    internal bool AllowsEverything => _hasAllKeys && _hasAllChannels && _commands.AllowAll;
+    internal DatabaseRules Databases => _databases;
+
+    internal bool AllowsEverything => _hasAllKeys && _hasAllChannels && _commands.AllowAll && _databases.Listed is null;
 
     internal bool ReadsAllKeys => _hasAllKeys || _keys.Exists(key => key.Pattern is [(byte)'*'] && (key.Rights & KeyRights.Read) != 0);
 
@@ -45,6 +48,7 @@ public sealed class Selector
         _channels = [.. _channels],
         _hasAllKeys = _hasAllKeys,
         _hasAllChannels = _hasAllChannels,
+        _databases = _databases,
     };
 
     /// <summary>Returns the reason if the rule is invalid, or null. Names of commands are not checked.</summary>
@@ -62,6 +66,11 @@ public sealed class Selector
                 _hasAllChannels = !rule.Equals("resetchannels", StringComparison.OrdinalIgnoreCase);
                 _channels.Clear();
                 return null;
+            case "alldbs" or "resetdbs":
+                _databases = new DatabaseRules(rule.Equals("alldbs", StringComparison.OrdinalIgnoreCase) ? null : []);
+                return null;
+            case ['d', 'b', '=', .. var list]:
+                return DatabaseRules.Parse(list, ref _databases);
             case "allcommands":
                 return Apply("+@all");
             case "nocommands":
@@ -80,8 +89,10 @@ public sealed class Selector
         }
     }
 
-    public override string ToString() =>
-        string.Join(' ', ((string[])[Keys, _hasAllChannels ? "" : "resetchannels", Channels, Commands]).Where(part => part.Length > 0));
+    /// <summary>Leaves out `alldbs`, which is the default and unknown to older nodes.</summary>
+    public override string ToString() => string.Join(' ',
+        ((string[])[Keys, _hasAllChannels ? "" : "resetchannels", Channels, _databases.Listed is null ? "" : $"{_databases}", Commands])
+        .Where(part => part.Length > 0));
 
     internal bool AllowsCommand(string command, AclCategory categories, CommandArguments arguments) =>
         _commands.Allow(command, categories, arguments);

@@ -15,9 +15,9 @@ internal static class BitCommands
     [
         new("setbit", 4, Write, OneKey, "key offset value", "Sets one bit of a string and returns its old value.", SetBit),
         new("getbit", 3, FastRead, OneKey, "key offset", "Returns one bit of a string.", GetBit),
-        new("bitcount", -2, ReadOnly, OneKey, "key [start end [BYTE | BIT]]", "Counts the set bits of a string.", Count),
+        new("bitcount", -2, ReadOnly, OneKey, "key [start [end [BYTE | BIT]]]", "Counts the set bits of a string.", Count),
         new("bitpos", -3, ReadOnly, OneKey, "key bit [start [end [BYTE | BIT]]]", "Finds the first set or clear bit.", Position),
-        new("bitop", -4, Write, new KeyPositions(2, -1), "<AND | OR | XOR | NOT> destkey key [key ...]",
+        new("bitop", -4, Write, new KeyPositions(2, -1), "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
             "Combines strings bit by bit and stores the result.", Combine),
         .. BitFieldCommands.All,
     ];
@@ -28,6 +28,12 @@ internal static class BitCommands
         Or,
         Xor,
         Not,
+        One,
+
+        // These combine the first source with the union of the others.
+        Diff,
+        Diff1,
+        AndOr,
     }
 
     /// <summary>Parses a bit offset. If fields have a width, `#n` stands for the offset of field n.</summary>
@@ -39,11 +45,15 @@ internal static class BitCommands
         return (isValid && offset <= OffsetMax) || call.Fail("ERR bit offset is not an integer or out of range"u8);
     }
 
-    /// <summary>The length that the string needs to hold that bit.</summary>
-    public static bool TryGrow(ref CommandCall call, StoredKey key, long lastBit, out int length)
+    /// <summary>Pads the string so that it holds that bit.</summary>
+    public static bool TryGrow(ref CommandCall call, scoped ref StoredString text, long lastBit, out bool hasGrown)
     {
-        length = (int)Math.Max(key.Length, lastBit / 8 + 1);
-        return length <= KeyOperationFormat.ValueBytesMax || call.Fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)"u8);
+        int length = (int)(lastBit / 8 + 1);
+        if (!(hasGrown = length > text.Length)) return true;
+        if (length > KeyOperationFormat.ValueBytesMax) return call.Fail(KeyRequests.TooLong);
+        call.Keys.Staged.Admit(call[1], length);
+        text.Write(length - 1, [0]);
+        return true;
     }
 
     private static void SetBit(ref CommandCall call)
@@ -55,18 +65,28 @@ internal static class BitCommands
             return;
         }
 
-        if (!call.TryFindString(1, out var key) || !TryGrow(ref call, key, offset, out int length)) return;
-        var window = new BitWindow(call.Keys, call[1], length, offset, offset);
+        if (!call.TryFindString(1, out var key)) return;
+        var text = new StoredString(call.Keys, call[1], key);
+        if (!TryGrow(ref call, ref text, offset, out bool hasGrown)) return;
+        var window = new BitWindow(text, offset, offset, stackalloc byte[1]);
         ulong old = window.Get(offset, 1), bit = call.Is(3, "1"u8) ? 1UL : 0;
         window.Set(offset, 1, bit);
-        if (old != bit || length > key.Length) window.Store(call.Keys, call[1], length);
+        if (old != bit) text.Write(window.Start, window.Bytes);
+        if (old != bit || hasGrown) call.Keys.Notify(KeyEvent.String, "setbit"u8, call[1]);
         call.Reply.Integer((long)old);
     }
 
     private static void GetBit(ref CommandCall call)
     {
         if (TryOffset(ref call, 2, out long offset) && call.TryFindString(1, out var key))
-            call.Reply.Integer((long)new BitWindow(call.Keys, call[1], key.Length, offset, offset).Get(offset, 1));
+            call.Reply.Integer((long)WindowOf(call.Keys, call[1], key, offset, offset).Get(offset, 1));
+    }
+
+    private static BitWindow WindowOf(Keyspace keys, scoped ReadOnlySpan<byte> name, StoredKey key, long first, long last)
+    {
+        var room = keys.RentBuffer().Reserve((int)(last / 8 - first / 8) + 1);
+        keys.Spend(room.Length / 512);
+        return new BitWindow(new StoredString(keys, name, key), first, last, room);
     }
 
     private static void Count(ref CommandCall call)
@@ -76,7 +96,8 @@ internal static class BitCommands
         int unit = 8;
         if (key.Exists && call.Count > 2)
         {
-            if (!(call.Count is 4 or 5 || call.FailSyntax()) || !call.TryInteger(2, out start) || !call.TryInteger(3, out end)) return;
+            if (!(call.Count <= 5 || call.FailSyntax()) || !call.TryInteger(2, out start)) return;
+            if (call.Count > 3 && !call.TryInteger(3, out end)) return;
             if (!IsReversed(start, end) && !TryUnit(ref call, 4, out unit)) return;
         }
 
@@ -87,7 +108,7 @@ internal static class BitCommands
             return;
         }
 
-        var window = new BitWindow(call.Keys, call[1], key.Length, first, last);
+        var window = WindowOf(call.Keys, call[1], key, first, last);
         window.FillOutside(first, last, bit: false);
         call.Reply.Integer(window.CountOnes());
 
@@ -115,7 +136,7 @@ internal static class BitCommands
             return;
         }
 
-        var window = new BitWindow(call.Keys, call[1], key.Length, first, last);
+        var window = WindowOf(call.Keys, call[1], key, first, last);
         window.FillOutside(first, last, !bit);
         long found = window.Find(bit);
         // Without an end, the string counts as padded with zeros.
@@ -151,17 +172,21 @@ internal static class BitCommands
         var result = call.Keys.RentBuffer().Reserve(length);
         result.Fill(operation is Operator.And or Operator.Not ? byte.MaxValue : (byte)0);
         var source = call.Keys.RentBuffer();
+        var seen = call.Keys.RentBuffer().Reserve(operation == Operator.One ? length : 0);
+        seen.Clear();
         int shortest = length;
-        for (int i = 3; i < call.Count; i++)
+        for (int i = call.Count - 1; i >= 3; i--)
         {
             source.Clear();
-            call.Keys.Staged.TryRead(call[i], source);
+            call.Keys.TryReadString(call[i], source);
             call.Keys.Spend(source.Length / 512);
-            Apply(operation, result, source.Span);
+            if (operation == Operator.One) KeepSingleBits(result, seen, source.Span);
+            else Apply(operation >= Operator.Diff && i > 3 ? Operator.Or : operation, result, source.Span);
             shortest = Math.Min(shortest, source.Length);
         }
 
         if (operation == Operator.And) result[shortest..].Clear();
+        if (operation is Operator.Diff or Operator.AndOr) result[source.Length..].Clear();
         if (length > 0)
         {
             call.Keys.SetString(call[2], result);
@@ -177,11 +202,32 @@ internal static class BitCommands
         operation = call.Is(1, "AND"u8) ? Operator.And
             : call.Is(1, "OR"u8) ? Operator.Or
             : call.Is(1, "XOR"u8) ? Operator.Xor
+            : call.Is(1, "ONE"u8) ? Operator.One
+            : call.Is(1, "DIFF"u8) ? Operator.Diff
+            : call.Is(1, "DIFF1"u8) ? Operator.Diff1
+            : call.Is(1, "ANDOR"u8) ? Operator.AndOr
             : Operator.Not;
+        if (operation >= Operator.Diff && call.Count == 4)
+            return call.Fail($"ERR BITOP {call.Arguments.Text(1).ToUpperInvariant()} must be called with at least two source keys.");
         if (operation != Operator.Not) return true;
         if (!call.Is(1, "NOT"u8)) return call.FailSyntax();
         return call.Count == 4 || call.Fail("ERR BITOP NOT must be called with a single source key."u8);
     }
+
+    private static void KeepSingleBits(Span<byte> result, Span<byte> seen, ReadOnlySpan<byte> source)
+    {
+        for (int at = 0; at < source.Length; at++) result[at] = (byte)((result[at] & ~source[at]) | (source[at] & ~seen[at]));
+        Apply(Operator.Or, seen, source);
+    }
+
+    private static Vector<byte> Apply(Operator operation, Vector<byte> result, Vector<byte> source) => operation switch
+    {
+        Operator.And or Operator.AndOr => result & source,
+        Operator.Or => result | source,
+        Operator.Diff => source & ~result,
+        Operator.Diff1 => result & ~source,
+        _ => result ^ source,
+    };
 
     /// <summary>NOT is XOR with a result of all ones.</summary>
     private static void Apply(Operator operation, Span<byte> result, ReadOnlySpan<byte> source)
@@ -190,13 +236,9 @@ internal static class BitCommands
         for (; at + Vector<byte>.Count <= source.Length; at += Vector<byte>.Count)
         {
             Vector<byte> a = new(result[at..]), b = new(source[at..]);
-            (operation == Operator.And ? a & b : operation == Operator.Or ? a | b : a ^ b).CopyTo(result[at..]);
+            Apply(operation, a, b).CopyTo(result[at..]);
         }
 
-        for (; at < source.Length; at++)
-        {
-            int a = result[at], b = source[at];
-            result[at] = (byte)(operation == Operator.And ? a & b : operation == Operator.Or ? a | b : a ^ b);
-        }
+        for (; at < source.Length; at++) result[at] = Apply(operation, new Vector<byte>(result[at]), new Vector<byte>(source[at]))[0];
     }
 }

@@ -35,36 +35,35 @@ internal static class BitFieldCommands
         var parsed = call.Keys.RentBuffer();
         if (!TryParse(ref call, parsed)) return;
         var operations = MemoryMarshal.Cast<byte, Operation>(parsed.Span);
-        long first = operations.IsEmpty ? 0 : operations[0].Offset, last = 0, lastWritten = -1;
+        long lastWritten = -1;
         foreach (var operation in operations)
-        {
-            (first, last) = (Math.Min(first, operation.Offset), Math.Max(last, operation.Last));
             if (operation.Verb != Verb.Get) lastWritten = Math.Max(lastWritten, operation.Last);
-        }
 
         if (!(mayWrite || lastWritten < 0 || call.Fail("ERR BITFIELD_RO only supports the GET subcommand"u8))) return;
         if (!call.TryFindString(1, out var key)) return;
-        int length = key.Length;
-        if (lastWritten >= 0 && !BitCommands.TryGrow(ref call, key, lastWritten, out length)) return;
+        var text = new StoredString(call.Keys, call[1], key);
+        bool isChanged = false;
+        if (lastWritten >= 0 && !BitCommands.TryGrow(ref call, ref text, lastWritten, out isChanged)) return;
 
-        var window = new BitWindow(call.Keys, call[1], length, first, last);
-        bool isChanged = length > key.Length;
+        Span<byte> room = stackalloc byte[BitWindow.FieldBytes];
         call.Reply.ArrayHeader(operations.Length);
         foreach (var operation in operations)
         {
             call.Keys.Spend(2);
+            var window = new BitWindow(text, operation.Offset, operation.Last, room);
             long old = operation.Wrap(window.Get(operation.Offset, operation.Bits));
             if (operation.Verb == Verb.Get) call.Reply.Integer(old);
             else if (operation.ApplyTo(old) is not { } value) call.Reply.Nil();
             else
             {
                 window.Set(operation.Offset, operation.Bits, (ulong)value);
+                if (value != old) text.Write(window.Start, window.Bytes);
                 isChanged |= value != old;
                 call.Reply.Integer(operation.Verb == Verb.Set ? old : value);
             }
         }
 
-        if (isChanged) window.Store(call.Keys, call[1], length);
+        if (isChanged) call.Keys.Notify(KeyEvent.String, "setbit"u8, call[1]);
     }
 
     private static bool TryParse(ref CommandCall call, ByteBuffer operations)

@@ -12,31 +12,28 @@ internal readonly ref struct BitWindow
     private readonly Span<byte> _bytes;
     private readonly int _start;
 
-    /// <param name="keys">The keys.</param>
-    /// <param name="key">A string, or a missing key.</param>
-    /// <param name="length">The length that the string has or is about to get.</param>
-    /// <param name="first">The first bit.</param>
-    /// <param name="last">The last bit.</param>
-    public BitWindow(Keyspace keys, ReadOnlySpan<byte> key, int length, long first, long last)
+    /// <summary>The room for a field of 64 bits at any offset.</summary>
+    public const int FieldBytes = 9;
+
+    /// <param name="room">At least the bytes from the first bit to the last.</param>
+    public BitWindow(scoped StoredString text, long first, long last, Span<byte> room)
     {
-        _start = (int)Math.Min(first / 8, length);
-        _bytes = keys.RentBuffer().Reserve((int)Math.Min(last / 8 + 1, length) - _start);
-        keys.Spend(_bytes.Length / 512);
-        int stored = Math.Clamp(keys.Find(key).Length - _start, 0, _bytes.Length);
-        if (stored > 0) keys.Staged.ReadRange(key, _start, _bytes[..stored]);
-        _bytes[stored..].Clear();
+        _start = (int)(first / 8);
+        _bytes = room[..((int)(last / 8) + 1 - _start)];
+        text.Read(_start, _bytes);
     }
+
+    /// <summary>The offset of its first byte.</summary>
+    public int Start => _start;
+
+    public ReadOnlySpan<byte> Bytes => _bytes;
 
     /// <summary>The bits as an unsigned number, highest first.</summary>
     public ulong Get(long offset, int bits)
     {
         ulong value = 0;
         for (long at = offset; at < offset + bits; at++)
-        {
-            long index = at / 8 - _start;
-            value = value << 1 | (index < _bytes.Length && (_bytes[(int)index] & MaskOf(at)) != 0 ? 1UL : 0);
-        }
-
+            value = value << 1 | ((_bytes[(int)(at / 8) - _start] & MaskOf(at)) != 0 ? 1UL : 0);
         return value;
     }
 
@@ -72,22 +69,6 @@ internal readonly ref struct BitWindow
         byte other = bit ? (byte)0 : byte.MaxValue;
         int index = _bytes.IndexOfAnyExcept(other);
         return index < 0 ? -1 : 8L * (_start + index) + byte.LeadingZeroCount((byte)(_bytes[index] ^ other));
-    }
-
-    /// <summary>Writes the string with this window in it. It is padded with zeros to that length, and keeps its expiry.</summary>
-    public void Store(Keyspace keys, ReadOnlySpan<byte> key, int length)
-    {
-        var value = _bytes;
-        if (_bytes.Length < length)
-        {
-            var whole = keys.ReadString(key);
-            whole.Reserve(length - whole.Length).Clear();
-            value = whole.Span;
-            _bytes.CopyTo(value[_start..]);
-        }
-
-        keys.SetString(key, value, keys.Find(key).ExpiresAt);
-        keys.Notify(KeyEvent.String, "setbit"u8, key);
     }
 
     private static int MaskOf(long offset) => 0x80 >> (int)(offset & 7);

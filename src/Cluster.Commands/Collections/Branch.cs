@@ -12,10 +12,13 @@ namespace Cluster.Commands;
 /// </summary>
 internal sealed class Branch(Keyspace keys, PageSet pages)
 {
-    public const int ChildrenMax = 64;
+    private const int ChildrenMax = 64;
+
+    /// <summary>Long keys that differ late need long separators. A branch of those has few children, to stay cheap to write.</summary>
+    private const int BytesMax = 8 << 10, FewChildren = 7;
 
     private readonly uint[] _counts = new uint[ChildrenMax + 1];
-    private Page? _entries;
+    private Page _entries = null!;
     private Page _countsPage = null!;
 
     /// <summary>What the counts were read from.</summary>
@@ -34,14 +37,13 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>The number of the selected child follows from the total. Needs no counts.</summary>
     public bool IsImplied => _countsPage.Span[0] == Index;
 
-    public long Total => Before(Children);
+    public bool MustSplit => Children > (_entries.Length > BytesMax ? FewChildren : ChildrenMax);
 
-    /// <summary>A search by <see cref="BranchRoutes"/> does not need this page, so it is read on demand.</summary>
-    private Page Entries => _entries ??= pages.Get(Number);
+    public long Total => Before(Children);
 
     public long CountOf(int child) => _counts[child];
 
-    public uint PageOf(int child) => new Entry(pages, Entries.Span, Entry.Skip(Entries.Span, 0, child)).PageNumber;
+    public uint PageOf(int child) => new Entry(pages, _entries.Span, Entry.Skip(_entries.Span, 0, child)).PageNumber;
 
     /// <summary>The elements below the children before that one.</summary>
     public long Before(int child)
@@ -55,15 +57,10 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
         return sum;
     }
 
-    /// <summary>The page of the child that may hold the key, in the branch with that number.</summary>
-    public static uint ChildFor(PageSet pages, uint branch, ReadOnlySpan<byte> key) =>
-        pages.Routes?.TrySelect(pages, branch, key, out var child) == true ? child.Page : Search(pages, pages.Get(branch), key).PageNumber;
-
     public void Load(uint number)
     {
         Number = number;
-        uint counts = number | PageRange.CountsFlag;
-        (_entries, _countsPage) = pages.Routes is null ? pages.GetBoth(number, counts) : (null, pages.Get(counts));
+        (_entries, _countsPage) = (pages.Get(number), pages.Get(number | PageRange.CountsFlag));
         keys.Spend(4);
     }
 
@@ -88,14 +85,14 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Selects the child that may hold the key, and returns its page. Needs no counts.</summary>
     public uint SelectKey(ReadOnlySpan<byte> key)
     {
-        if (pages.Routes?.TrySelect(pages, Number, key, out var routed) == true)
-        {
-            (Index, IsAtEnd) = (routed.Index, routed.IsLast);
-            return routed.Page;
-        }
-
-        var child = Search(pages, Entries, key);
-        (Index, IsAtEnd) = (Entries.Found.Index, child.End == Entries.Length);
+        var entries = _entries.Span;
+        var (index, selected) = _entries.Found;
+        if (index > 0 && new Entry(pages, entries, selected).Key.SequenceCompareTo(key) > 0) (index, selected) = (0, 0);
+        int next = Entry.Skip(entries, selected, 1);
+        index += EntrySearch.PassLower(entries, key, ref next, ref selected, out bool found);
+        _entries.Found = found ? (index + 1, next) : (index, selected);
+        var child = new Entry(pages, entries, _entries.Found.Offset);
+        (Index, IsAtEnd) = (_entries.Found.Index, child.End == entries.Length);
         return child.PageNumber;
     }
 
@@ -135,9 +132,9 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Removes a child. The one before it has taken its elements, if it had any.</summary>
     public void Remove(int child)
     {
-        int offset = Entry.Skip(Entries.Span, 0, child);
-        Entries.Splice(offset, Entry.Skip(Entries.Span, offset, 1) - offset, default);
-        EntriesChanged();
+        int offset = Entry.Skip(_entries.Span, 0, child);
+        _entries.Splice(offset, Entry.Skip(_entries.Span, offset, 1) - offset, default);
+        pages.Changed(_entries);
         if (child > 0) _counts[child - 1] += _counts[child];
         _counts.AsSpan(child + 1, --Children - child).CopyTo(_counts.AsSpan(child));
         SaveCounts(Math.Max(0, child - 1));
@@ -146,40 +143,31 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     /// <summary>Makes <paramref name="right"/> a new branch with the children from that one on. Returns the lowest key for it.</summary>
     public ReadOnlySpan<byte> MoveTo(Branch right, int child)
     {
-        int offset = Entry.Skip(Entries.Span, 0, child);
+        int offset = Entry.Skip(_entries.Span, 0, child);
         right.Allocate();
-        right.Entries.Append(Entries.Span[offset..]);
+        right._entries.Append(_entries.Span[offset..]);
         right.Children = Children - child;
         _counts.AsSpan(child, right.Children).CopyTo(right._counts);
         right.SaveCounts(right.Children - 1);
-        Entries.Truncate(offset);
-        EntriesChanged();
+        _entries.Truncate(offset);
+        pages.Changed(_entries);
         Children = child;
         SaveCounts(0);
-        return new Entry(pages, right.Entries.Span, 0).Key;
+        return new Entry(pages, right._entries.Span, 0).Key;
     }
 
-    public void Free()
+    public void Free() => Free(pages, Number);
+
+    public static void Free(PageSet from, uint number)
     {
-        _countsPage.Clear();
-        pages.Changed(_countsPage);
-        pages.Free(Number);
-        pages.Routes?.Forget(Number, isFreed: true);
+        var counts = from.Get(number | PageRange.CountsFlag);
+        counts.Clear();
+        from.Changed(counts);
+        from.Free(number);
     }
 
     /// <summary>Lets go of the pages, which may be large.</summary>
-    public void Reset() => (_entries, _countsPage, _read) = (null, null!, default);
-
-    private static Entry Search(PageSet pages, Page page, scoped ReadOnlySpan<byte> key)
-    {
-        var entries = page.Span;
-        var (index, selected) = page.Found;
-        if (index > 0 && new Entry(pages, entries, selected).Key.SequenceCompareTo(key) > 0) (index, selected) = (0, 0);
-        int next = Entry.Skip(entries, selected, 1);
-        index += EntrySearch.PassLower(entries, key, ref next, ref selected, out bool found);
-        page.Found = found ? (index + 1, next) : (index, selected);
-        return new Entry(pages, entries, page.Found.Offset);
-    }
+    public void Reset() => (_entries, _countsPage, _read) = (null!, null!, default);
 
     private void Allocate()
     {
@@ -192,17 +180,11 @@ internal sealed class Branch(Keyspace keys, PageSet pages)
     {
         Span<byte> number = stackalloc byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32LittleEndian(number, child);
-        Entries.Splice(Entry.Skip(Entries.Span, 0, index), 0, Entry.Encode(keys, pages, separator, number));
-        EntriesChanged();
+        _entries.Splice(Entry.Skip(_entries.Span, 0, index), 0, Entry.Encode(keys, pages, separator, number));
+        pages.Changed(_entries);
         _counts.AsSpan(index, Children++ - index).CopyTo(_counts.AsSpan(index + 1));
         _counts[index] = (uint)count;
         SaveCounts(index);
-    }
-
-    private void EntriesChanged()
-    {
-        pages.Changed(Entries);
-        pages.Routes?.Forget(Number, isFreed: false);
     }
 
     private void SaveCounts(int implied)

@@ -10,12 +10,13 @@ public sealed class Collection
     public const int TreesMax = 5;
 
     /// <summary>A head has the second version while its first tree has an end buffer.</summary>
-    internal const byte Version = 1, BufferVersion = 2;
+    private const byte Version = 1, BufferVersion = 2;
+
+    /// <summary>In the byte of the version.</summary>
+    private const byte TrashFlag = 0x80;
 
     internal const int HeaderBytes = 2;
-    internal const int PagesPart = 1, TablePart = 2, FirstTreePart = 4;
-
-    private const int StatePart = 128;
+    private const int PagesPart = 1, TablePart = 2, FirstTreePart = 4, StatePart = 128;
 
     private readonly Keyspace _keys;
     private readonly Tree?[] _trees = new Tree?[TreesMax];
@@ -25,7 +26,9 @@ public sealed class Collection
     {
         _keys = keys;
         Pages = new PageSet(keys, this);
-        Table = new HashTable(keys, Pages);
+        Expiries = new FieldExpiries(keys, this);
+        Trash = new Trash(keys, this);
+        Table = new HashTable(keys, this);
     }
 
     public KeyType Type { get; internal set; }
@@ -34,6 +37,9 @@ public sealed class Collection
     public bool Existed { get; private set; }
 
     public HashTable Table { get; }
+
+    /// <summary>Only a hash has any.</summary>
+    internal FieldExpiries Expiries { get; }
 
     /// <summary>The first tree.</summary>
     public Tree Tree => TreeAt(0);
@@ -49,12 +55,14 @@ public sealed class Collection
         }
     }
 
-    public bool IsEmpty => (Parts & ~PagesPart) == 0;
+    public bool IsEmpty => Type == KeyType.Hash ? Table.Count == 0 : (Parts & ~PagesPart) == 0;
 
     /// <summary>Whether anything lies outside the head.</summary>
     public bool HasPages => Pages.HasAny;
 
     internal PageSet Pages { get; }
+
+    internal Trash Trash { get; }
 
     internal ByteBuffer Key { get; } = new();
 
@@ -66,9 +74,6 @@ public sealed class Collection
 
     /// <summary>The <see cref="StoredKey.Version"/> that it was opened from, or that it has become. 0 if that is not known.</summary>
     internal long StoredVersion { get; set; }
-
-    /// <summary>For how many of the next commands the pages have been prefetched.</summary>
-    internal int PrefetchedCommands { get; set; }
 
     /// <summary>The next open collection whose key has the same hash code.</summary>
     internal Collection? SameHash { get; set; }
@@ -84,56 +89,57 @@ public sealed class Collection
         }
     }
 
-    public Tree TreeAt(int index) => _trees[index] ??= new Tree(_keys, Pages);
+    public Tree TreeAt(int index) => _trees[index] ??= new Tree(_keys, Pages, Trash);
+
+    internal static bool HasTrash(ReadOnlySpan<byte> head) => (head[0] & TrashFlag) != 0;
 
     internal void Load(ReadOnlySpan<byte> head, long expiresAt)
     {
-        if (head[0] is not (Version or BufferVersion)) throw new InvalidDataException($"a collection has the unknown version {head[0]}");
+        if ((head[0] & ~TrashFlag) is not (Version or BufferVersion))
+            throw new InvalidDataException($"a collection has the unknown version {head[0]}");
         (Existed, ExpiresAt) = (true, expiresAt);
         int parts = head[1], at = HeaderBytes;
         if ((parts & PagesPart) != 0) Pages.Load(head, ref at);
+        if (HasTrash(head)) Trash.Load(head, ref at);
         if ((parts & TablePart) != 0) Table.Load(head, ref at);
         for (int i = 0; i < TreesMax; i++)
             if ((parts & (FirstTreePart << i)) != 0) TreeAt(i).Load(head, ref at);
         _state.Assign(head[at..]);
+        if (Type == KeyType.Hash && _state.Length > 0) Expiries.Load(_state.Span);
     }
 
     internal void Save()
     {
+        if (Type == KeyType.Hash) Expiries.Settle(_state);
+        Trash.Settle();
         Pages.Flush();
         if (IsEmpty)
         {
+            if (Expiries.Hidden > 0 || Trash.Any) Pages.Range.Discard(_keys.Staged);
             if (!Existed) return;
             _keys.Staged.Delete(Key.Span);
             _keys.Notify(KeyEvent.Generic, "del"u8, Key.Span);
             return;
         }
 
+        var (tag, expiresAt) = Expiries.Stored > 0 ? Expiries.Save(_state) : (KeyTags.Of(Type, Pages.HasAny), ExpiresAt);
+        Trash.StageTimer();
         var head = _keys.Scratch;
-        head.Assign([_trees[0] is { HasBuffer: true } ? BufferVersion : Version, (byte)Parts]);
+        head.Assign([(byte)((_trees[0] is { HasBuffer: true } ? BufferVersion : Version) | (Trash.Any ? TrashFlag : 0)), (byte)Parts]);
         if (Pages.HasAny) Pages.Save(head);
+        if (Trash.Any) Trash.Save(head);
         if (Table.Count > 0) Table.Save(head);
         foreach (var tree in _trees)
             if (tree?.Count > 0) tree.Save(head);
         head.Append(_state.Span);
-        _keys.Staged.Put(Key.Span, head.Span, KeyTags.Of(Type, Pages.HasAny), ExpiresAt);
+        _keys.Staged.Put(Key.Span, head.Span, tag, expiresAt);
     }
 
     /// <summary>After <see cref="Save"/>: becomes what loading its head would give. Returns false if it is not worth keeping.</summary>
     internal bool TrySettle()
     {
-        if (!HasKey || _trees[0] is not { IsDeep: true } tree) return false;
-        if (Type == KeyType.SortedSet)
-        {
-            // Its next change lies elsewhere, so only its routes are of use.
-            tree.ForgetPages();
-            Pages.ForgetAll();
-        }
-        else if (!Pages.TrySettle())
-        {
-            return false;
-        }
-
+        // The next change of a sorted set lies in other pages.
+        if (!HasKey || Type == KeyType.SortedSet || _trees[0] is not { IsDeep: true } || !Pages.TrySettle()) return false;
         if (IsChanged) StoredVersion = 0;
         (Existed, IsChanged, SameHash) = (true, false, null);
         return true;
@@ -141,13 +147,15 @@ public sealed class Collection
 
     internal void Reset()
     {
-        Pages.Reset(); // It needs the stored version.
+        Pages.Reset();
         Existed = HasKey = IsChanged = false;
-        ExpiresAt = StoredVersion = PrefetchedCommands = 0;
+        ExpiresAt = StoredVersion = 0;
         SameHash = null;
         Key.Reset();
         _state.Reset();
         Table.Reset();
+        Expiries.Reset();
+        Trash.Reset();
         foreach (var tree in _trees) tree?.Reset();
     }
 }

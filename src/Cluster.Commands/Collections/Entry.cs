@@ -8,7 +8,7 @@ namespace Cluster.Commands;
 /// </summary>
 public readonly ref struct Entry
 {
-    private const int InlineValueBytesMax = 200;
+    internal const int InlineValueBytesMax = 200;
 
     private readonly PageSet _pages;
     private readonly ReadOnlySpan<byte> _stored;
@@ -38,7 +38,7 @@ public readonly ref struct Entry
     /// <summary>The page that a branch's entry, or a large value, refers to.</summary>
     internal uint PageNumber => BinaryPrimitives.ReadUInt32LittleEndian(_stored);
 
-    private bool HasOwnPage => (_valueField & 1) != 0;
+    internal bool HasOwnPage => (_valueField & 1) != 0;
 
     /// <summary>The bytes of a new entry, valid until the next one is encoded.</summary>
     internal static ReadOnlySpan<byte> Encode(Keyspace keys, PageSet pages, scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)

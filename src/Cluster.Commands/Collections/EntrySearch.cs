@@ -83,7 +83,7 @@ internal static class EntrySearch
 
     /// <summary>The first eight bytes of a range, padded with zeros. If two prefixes differ, the ranges are ordered as they are.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static ulong PrefixOf(ReadOnlySpan<byte> bytes, int start, int length)
+    private static ulong PrefixOf(ReadOnlySpan<byte> bytes, int start, int length)
     {
         if (bytes.Length - start < sizeof(ulong)) return ShortPrefixOf(bytes.Slice(start, length));
         ulong word = BinaryPrimitives.ReadUInt64BigEndian(bytes.Slice(start, sizeof(ulong)));

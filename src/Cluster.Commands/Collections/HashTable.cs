@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.InteropServices;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;
@@ -7,6 +8,7 @@ namespace Cluster.Commands;
 /// <summary>
 /// An unordered map of a collection. A small one lies in the head, in the order of insertion. A larger one uses linear hashing with a
 /// page per bucket, so a change writes one bucket and growth never rewrites the table. Its hash has a secret seed.
+/// It shows no field that <see cref="FieldExpiries"/> hides, and no member that is in the <see cref="Trash"/>.
 /// </summary>
 public sealed class HashTable
 {
@@ -15,46 +17,36 @@ public sealed class HashTable
     /// <summary>The average size above which a bucket is added. One is removed below a quarter of it.</summary>
     private const int BucketBytes = 192;
 
-    private const int LookAheadKeys = 16;
-
     private const long PositionsEnd = 1L << 32;
 
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
     private readonly Page _inline = new();
+    private readonly FieldExpiries _expiries;
+    private readonly Collection _collection;
+    private long _stored;
     private long _bytes;
     private ulong _seed;
 
-    internal HashTable(Keyspace keys, PageSet pages) => (_keys, _pages) = (keys, pages);
+    internal HashTable(Keyspace keys, Collection of) => (_keys, _pages, _expiries, _collection) = (keys, of.Pages, of.Expiries, of);
 
-    public long Count { get; private set; }
+    public long Count => _collection.Trash.HidesMembers ? _collection.Tree.Count : _stored - _expiries.Hidden;
 
     /// <summary>Its entries lie in the head.</summary>
     public bool IsInline => _pages.Buckets == 0;
 
     public bool Contains(scoped ReadOnlySpan<byte> key) => TryFind(key, out _);
 
-    public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry) => Locate(key, out _, out _, out entry);
+    public bool TryFind(scoped ReadOnlySpan<byte> key, out Entry entry) => TryFindStored(key, out entry) && !Hides(entry);
 
-    /// <summary>
-    /// For a loop over the arguments from <paramref name="first"/> on, with a key at every <paramref name="stride"/>: call it before each.
-    /// Now and then it lets the processor fetch the buckets of the next ones.
-    /// </summary>
-    public void LookAhead(CommandArguments arguments, int index, int first, int stride = 1)
-    {
-        if (IsInline || index + stride >= arguments.Count || (index - first) % (LookAheadKeys * stride) != 0) return;
-        for (int i = index; i < Math.Min(arguments.Count, index + LookAheadKeys * stride); i += stride)
-            _pages.Expect(BucketOf(HashOf(arguments[i]), out _) | PageRange.BucketFlag);
-        _keys.Staged.Prefetch();
-    }
-
-    /// <summary>Returns true if the key is new.</summary>
+    /// <summary>Returns true if the key is new. Otherwise it keeps its expiry time.</summary>
     public bool Set(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
+        if (_expiries.Hides(key)) Remove(key);
         bool found = Locate(key, out var bucket, out int offset, out var old);
         var encoded = Entry.Encode(_keys, _pages, key, value);
         if (found) old.FreeValue();
-        else Count++;
+        else _stored++;
         Replace(bucket, offset, found ? old.End - offset : 0, encoded);
         return !found;
     }
@@ -62,8 +54,9 @@ public sealed class HashTable
     /// <summary>Returns false, and changes nothing, if the key exists.</summary>
     public bool Add(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
+        if (_expiries.Hides(key)) Remove(key);
         if (Locate(key, out var bucket, out int offset, out _)) return false;
-        Count++;
+        _stored++;
         Replace(bucket, offset, 0, Entry.Encode(_keys, _pages, key, value));
         return true;
     }
@@ -71,18 +64,20 @@ public sealed class HashTable
     /// <summary>Returns false if there is no such key.</summary>
     public bool Remove(scoped ReadOnlySpan<byte> key)
     {
+        bool wasHidden = _expiries.Forget(key);
         if (!Locate(key, out var bucket, out int offset, out var old)) return false;
         old.FreeValue();
-        Count--;
+        _stored--;
         Replace(bucket, offset, old.End - offset, default);
-        return true;
+        return !wasHidden;
     }
 
     /// <summary>Any entry, with nearly equal chances. The table must not be empty.</summary>
     public Entry PickRandom()
     {
+        if (_collection.Trash.HidesMembers) return MemberAt(_keys.Random.NextInt64(Count));
         // A bucket is accepted in proportion to its entries. Few have more than this.
-        int usualMax = IsInline ? 0 : (int)(3 * Count / _pages.Buckets) + 3;
+        int usualMax = IsInline ? 0 : (int)(3 * _stored / _pages.Buckets) + 3;
         while (true)
         {
             _pages.Trim();
@@ -90,12 +85,14 @@ public sealed class HashTable
             int count = Entry.CountIn(bucket);
             _keys.Spend(1 + count / 16);
             int index = _keys.Random.Next(Math.Max(count, usualMax));
-            if (index < count) return new Entry(_pages, bucket, Entry.Skip(bucket, 0, index));
+            if (index >= count) continue;
+            var entry = new Entry(_pages, bucket, Entry.Skip(bucket, 0, index));
+            if (!_expiries.Hides(entry.Key)) return entry;
         }
     }
 
     /// <summary>All entries. The table must not change meanwhile.</summary>
-    public Enumerator GetEnumerator() => new(this, 0, long.MaxValue);
+    public Enumerator GetEnumerator() => new(this, 0, long.MaxValue) { NextRank = _collection.Trash.HidesMembers ? 0 : null };
 
     /// <summary>
     /// About <paramref name="count"/> entries from a cursor on; 0 begins. A scan returns every entry that exists throughout, on any
@@ -103,28 +100,55 @@ public sealed class HashTable
     /// </summary>
     public Enumerator Scan(ulong cursor, long count) => new(this, (long)Math.Min(cursor, PositionsEnd), count);
 
-    internal static uint HashOf(ulong seed, ReadOnlySpan<byte> key) => (uint)SipHash.Low(seed, ~seed, key);
-
-    /// <param name="bits">How many low bits of the hash select that bucket.</param>
-    internal static uint BucketOf(uint hash, uint buckets, out int bits)
-    {
-        bits = BitOperations.Log2(buckets);
-        uint low = hash & ((1u << bits) - 1);
-        return low + (1u << bits) < buckets ? hash & ((1u << ++bits) - 1) : low;
-    }
+    /// <summary>Also finds a hidden entry.</summary>
+    internal bool TryFindStored(scoped ReadOnlySpan<byte> key, out Entry entry) => Locate(key, out _, out _, out entry);
 
     internal void Load(ReadOnlySpan<byte> head, ref int at)
     {
-        Count = Varint.Read(head, ref at);
+        _stored = Varint.Read(head, ref at);
         _bytes = Varint.Read(head, ref at);
         if (IsInline) _inline.Assign(head.Slice(at, (int)_bytes));
         else _seed = BinaryPrimitives.ReadUInt64LittleEndian(head[at..]);
         at += IsInline ? (int)_bytes : sizeof(ulong);
     }
 
+    /// <summary>
+    /// Fills the empty table bucket by bucket, which spares a large one its splits and most cache misses. Returns false if a key repeats.
+    /// </summary>
+    /// <param name="entries">From <see cref="Entry.Encode"/>.</param>
+    internal bool TryFill(ReadOnlySpan<byte> entries)
+    {
+        int count = Entry.CountIn(entries);
+        (_stored, _bytes) = (count, entries.Length);
+        if (_bytes > InlineBytesMax && count > 1)
+            (_seed, _pages.Buckets) = ((ulong)_keys.Random.NextInt64(), (uint)Math.Min(count, _bytes / BucketBytes + 1));
+        _keys.NoteEntry(_bytes + (long)count * sizeof(long));
+        // Each holds an entry's bucket above its offset.
+        var places = MemoryMarshal.Cast<byte, long>(_keys.RentBuffer().Reserve(count * sizeof(long)));
+        for (int i = 0, offset = 0; i < count; i++)
+        {
+            _keys.Spend(2);
+            var entry = new Entry(_pages, entries, offset);
+            (places[i], offset) = ((IsInline ? 0 : (long)BucketOf(HashOf(entry.Key), out _) << 32) + offset, entry.End);
+        }
+
+        places.Sort();
+        foreach (long place in places)
+        {
+            var bucket = IsInline ? _inline : Bucket((uint)(place >> 32));
+            var entry = new Entry(_pages, entries, (int)place);
+            if (EntrySearch.Find(bucket.Span, entry.Key) < bucket.Length) return false;
+            if (bucket.Length == 0) bucket.GetSpan(BucketBytes);
+            bucket.Append(entries[(int)place..entry.End]);
+            _pages.Changed(IsInline ? null : bucket);
+        }
+
+        return true;
+    }
+
     internal void Save(ByteBuffer head)
     {
-        head.AppendVarint(Count);
+        head.AppendVarint(_stored);
         head.AppendVarint(_bytes);
         if (IsInline) head.Append(_inline.Span);
         else BinaryPrimitives.WriteUInt64LittleEndian(head.Reserve(sizeof(ulong)), _seed);
@@ -132,7 +156,7 @@ public sealed class HashTable
 
     internal void Reset()
     {
-        Count = _bytes = 0;
+        _stored = _bytes = 0;
         _inline.Reset();
     }
 
@@ -146,9 +170,22 @@ public sealed class HashTable
     /// <summary>The bucket whose split created this one.</summary>
     private static uint ParentOf(uint bucket) => bucket - (1u << BitOperations.Log2(bucket));
 
-    private uint HashOf(ReadOnlySpan<byte> key) => HashOf(_seed, key);
+    private bool Hides(scoped Entry entry) => _expiries.Hides(entry.Key) || _collection.Trash.Hides(entry);
 
-    private uint BucketOf(uint hash, out int bits) => BucketOf(hash, _pages.Buckets, out bits);
+    /// <summary>For a sorted set with trash, whose table may have far more hidden entries than others.</summary>
+    private Entry MemberAt(long rank) => TryFindStored(new SortedSet.Element(_collection.Tree.At(rank).Key).Member, out var entry)
+        ? entry
+        : throw new InvalidDataException("a member of a sorted set has no score");
+
+    private uint HashOf(ReadOnlySpan<byte> key) => (uint)SipHash.Low(_seed, ~_seed, key);
+
+    /// <param name="bits">How many low bits of the hash select that bucket.</param>
+    private uint BucketOf(uint hash, out int bits)
+    {
+        bits = BitOperations.Log2(_pages.Buckets);
+        uint low = hash & ((1u << bits) - 1);
+        return low + (1u << bits) < _pages.Buckets ? hash & ((1u << ++bits) - 1) : low;
+    }
 
     private Page Bucket(uint number) => _pages.GetOrEmpty(number | PageRange.BucketFlag);
 
@@ -171,14 +208,14 @@ public sealed class HashTable
         _bytes += inserted.Length - removed;
         if (IsInline)
         {
-            if (_bytes <= InlineBytesMax || Count < 2) return;
+            if (_bytes <= InlineBytesMax || _stored < 2) return;
             (_seed, _pages.Buckets) = ((ulong)_keys.Random.NextInt64(), 1);
             Move(_inline, Bucket(0));
         }
 
         // The limits by count keep a few huge keys from creating many empty buckets. Each change does a bounded share of the work.
-        for (int i = 0; i < 8 && _bytes > (long)_pages.Buckets * BucketBytes && _pages.Buckets < Count; i++) Split();
-        for (int i = 0; i < 8 && !IsInline && (_bytes < (long)_pages.Buckets * BucketBytes / 4 || _pages.Buckets > 2 * Count); i++)
+        for (int i = 0; i < 8 && _bytes > (long)_pages.Buckets * BucketBytes && _pages.Buckets < _stored; i++) Split();
+        for (int i = 0; i < 8 && !IsInline && (_bytes < (long)_pages.Buckets * BucketBytes / 4 || _pages.Buckets > 2 * _stored); i++)
         {
             uint last = --_pages.Buckets;
             Move(Bucket(last), last == 0 ? _inline : Bucket(ParentOf(last)));
@@ -239,10 +276,26 @@ public sealed class HashTable
 
         public Entry Current { get; private set; }
 
+        /// <summary>Set if it goes by <see cref="MemberAt"/> instead.</summary>
+        internal long? NextRank { get; set; }
+
         /// <summary>Where the scan continues once <see cref="MoveNext"/> has returned false; 0 at the end.</summary>
         public readonly ulong Cursor => (ulong)(_position % PositionsEnd);
 
         public bool MoveNext()
+        {
+            if (NextRank++ is { } rank)
+            {
+                if (rank < _table.Count) Current = _table.MemberAt(rank);
+                return rank < _table.Count;
+            }
+
+            while (MoveToStored())
+                if (!_table.Hides(Current)) return true;
+            return false;
+        }
+
+        private bool MoveToStored()
         {
             while (_offset == _bucket.Length)
             {

@@ -36,9 +36,6 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     /// <summary>The paths to both ends of a few trees.</summary>
     private const int SettledPagesMax = 32;
 
-    /// <summary>Decoding a branch pays only for a collection that stays open for long.</summary>
-    private const int SearchesBeforeRoutes = 1024;
-
     private readonly List<Page> _pages = [];
 
     /// <summary>The numbers of those pages, in their order.</summary>
@@ -49,33 +46,18 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     private uint _allocated;
     private uint _freed;
     private int _dirty;
-    private int _searches;
 
     /// <summary>The buckets of the hash table; 0 while it lies in the head.</summary>
     public uint Buckets { get; set; }
 
     public bool HasAny => _allocated > 0 || Buckets > 0;
 
-    /// <summary>Null unless it is a large sorted set that has been searched often.</summary>
-    public BranchRoutes? Routes { get; private set; }
+    /// <summary>By this command.</summary>
+    public uint Freed => _freed;
 
-    /// <summary>Before a search by key in a deep tree.</summary>
-    public void NoteSearch()
-    {
-        if (Routes is not null || collection.Type != KeyType.SortedSet || ++_searches < SearchesBeforeRoutes) return;
-        (Routes, keys.SpareRoutes) = (keys.SpareRoutes ?? new BranchRoutes(), null);
-        Routes.Clear();
-    }
+    public PageRange Range => new(_owner, _limit, Buckets);
 
-    /// <summary>After loading: takes the routes back that the same stored head has left behind (C28).</summary>
-    public void ResumeRoutes()
-    {
-        if (collection.StoredVersion != 0 && keys.SpareRoutes?.StoredVersion == collection.StoredVersion)
-            (Routes, keys.SpareRoutes) = (keys.SpareRoutes, null);
-    }
-
-    /// <summary>The command has read or changed the page.</summary>
-    public bool Has(uint number) => _numbers.IndexOf(number) >= 0;
+    public PageKey KeyOf(uint number) => new(_owner, number);
 
     /// <summary>A page that may be absent, and is empty then.</summary>
     public Page GetOrEmpty(uint number)
@@ -90,22 +72,6 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public Page Get(uint number) => GetOrEmpty(number) is { Length: > 0 } page
         ? page
         : throw new InvalidDataException($"page {number} of collection {_owner} is missing");
-
-    /// <summary>Two pages whose reads overlap.</summary>
-    public (Page, Page) GetBoth(uint first, uint second)
-    {
-        if (!Has(first))
-        {
-            Expect(first);
-            Expect(second);
-            keys.Staged.Prefetch();
-        }
-
-        return (Get(first), Get(second));
-    }
-
-    /// <inheritdoc cref="IStagedKeys.Expect"/>
-    public void Expect(uint number) => keys.Staged.Expect(new PageKey(_owner, number).Span);
 
     /// <summary>Must follow every change of a page, or of a part in the head (null).</summary>
     public void Changed(Page? page)
@@ -126,7 +92,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         if (_limit > PageRange.CountsFlag) throw new CommandLimitException("ERR the collection is too large");
         uint number;
         do number = (uint)keys.Random.Next((int)_limit);
-        while (Has(number) || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));
+        while (Find(number) is not null || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));
         _allocated++;
         var page = Add(number);
         Changed(page);
@@ -161,7 +127,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
 
     public void Save(ByteBuffer head)
     {
-        new PageRange(_owner, _limit, Buckets).Write(head.Reserve(PageRange.Bytes));
+        Range.Write(head.Reserve(PageRange.Bytes));
         head.AppendVarint(_allocated);
     }
 
@@ -193,17 +159,10 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         return true;
     }
 
+    /// <summary>The pages are reused, so nothing may refer to them.</summary>
     public void Reset()
     {
-        (_owner, _limit, _allocated, _searches, Buckets) = (default, 0, 0, 0, 0);
-        if (Routes is not null) LeaveRoutes(Routes);
-        ForgetAll();
-    }
-
-    /// <summary>After <see cref="Flush"/>, or to abandon the changes. The pages are reused, so nothing may refer to them.</summary>
-    public void ForgetAll()
-    {
-        (_dirty, _freed) = (0, 0);
+        (_owner, _limit, _allocated, Buckets, _dirty, _freed) = (default, 0, 0, 0, 0, 0);
         if (_pages.Count == 0) return;
         foreach (var page in CollectionsMarshal.AsSpan(_pages))
         {
@@ -215,15 +174,6 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         _pages.Clear();
         if (_numbers.Capacity > 2 * SparePagesMax) (_numbers, _pages.Capacity) = (new(), 0);
         else _numbers.Clear();
-    }
-
-    /// <summary>Without those of changed pages, they agree with the head that the collection was opened from.</summary>
-    private void LeaveRoutes(BranchRoutes routes)
-    {
-        foreach (var page in CollectionsMarshal.AsSpan(_pages))
-            if (page.IsDirty) routes.Forget(page.Number, isFreed: false);
-        routes.StoredVersion = collection.StoredVersion;
-        (keys.SpareRoutes, Routes) = (routes, null);
     }
 
     private Page? Find(uint number) => _numbers.IndexOf(number) is >= 0 and var index ? _pages[index] : null;

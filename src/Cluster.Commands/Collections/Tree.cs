@@ -4,7 +4,7 @@ namespace Cluster.Commands;
 
 /// <summary>
 /// A sequence of entries in a collection: a B+ tree that counts its elements, so that a rank is found as fast as a key.
-/// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list without keys.
+/// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list.
 /// A tree of one leaf lies in the head. Small leaves are merged; a branch stays until it is empty.
 /// </summary>
 public sealed partial class Tree
@@ -13,6 +13,7 @@ public sealed partial class Tree
 
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
+    private readonly Trash _trash;
     private readonly Page _inline = new();
 
     /// <summary>The branches from the root to the leaf of the last search. There may be spare ones after them.</summary>
@@ -35,11 +36,11 @@ public sealed partial class Tree
 
     private long _rank;
 
-    internal Tree(Keyspace keys, PageSet pages) => (_keys, _pages) = (keys, pages);
+    internal Tree(Keyspace keys, PageSet pages, Trash trash) => (_keys, _pages, _trash) = (keys, pages, trash);
 
     public long Count => _inLeaves + _buffered;
 
-    /// <summary>It has so many leaves that few of them are in the processor's cache.</summary>
+    /// <summary>It has more than one level of branches.</summary>
     internal bool IsDeep => _height > 1;
 
     private Branch Parent => _path[_height - 1];
@@ -97,50 +98,35 @@ public sealed partial class Tree
     /// <param name="rank">From 0 to <see cref="Count"/>.</param>
     public void InsertAt(long rank, scoped ReadOnlySpan<byte> value)
     {
-        if ((rank == 0 || rank == Count) && TryBuffer(default, value, isFirst: rank == 0)) return;
+        var key = ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]);
+        if ((rank == 0 || rank == Count) && TryBuffer(key, value, isFirst: rank == 0)) return;
         Spill();
         SeekRank(rank, Count);
-        Write(default, value, replaces: false);
+        Write(key, value, replaces: false);
     }
 
-    /// <summary>Replaces the value of an entry.</summary>
+    /// <summary>Replaces an element of a list.</summary>
     public void SetAt(long rank, scoped ReadOnlySpan<byte> value)
     {
         Spill();
         SeekRank(rank, Count - 1);
-        Write(Found.Key, value, replaces: true);
+        Write(ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
     }
 
-    /// <summary>The range must lie within the tree.</summary>
+    /// <summary>The range must lie within the tree. If the trash takes it, the work is logarithmic.</summary>
     public void RemoveRange(long rank, long count)
     {
+        bool isTrashed = _trash.Takes(count);
         count -= RemoveBuffered(rank, count);
         while (count > 0)
         {
             SeekRank(rank - LeavesRank, _inLeaves - count);
-            if (count > 1) CountPath();
+            if (count > 1 || isTrashed) CountPath();
+            if (isTrashed && TryCutSubtree(ref count)) continue;
             int entries = count == 1 ? 1 : (int)Math.Min(count, LeafCount - _index);
+            if (isTrashed && _trash.HoldsMembers) _trash.AddEntries(_leaf.Span[_offset..Entry.Skip(_leaf.Span, _offset, entries)]);
             RemoveFound(entries);
             count -= entries;
-        }
-    }
-
-    /// <summary>Lets the processor fetch the pages on the paths to the keys, level by level. It has no effect but on the speed.</summary>
-    internal void Prefetch(ExpectedKeys expected)
-    {
-        Span<uint> numbers = stackalloc uint[ExpectedKeys.CountMax];
-        numbers.Fill(_root);
-        for (int depth = 1; depth <= _height; depth++)
-        {
-            for (int i = 0; i < expected.Count; i++)
-            {
-                uint number = numbers[i] = Branch.ChildFor(_pages, numbers[i], expected[i]);
-                if (_pages.Has(number)) continue;
-                if (depth == _height || _pages.Routes?.Has(number) != true) _pages.Expect(number);
-                if (depth < _height) _pages.Expect(number | PageRange.CountsFlag);
-            }
-
-            _keys.Staged.Prefetch();
         }
     }
 
@@ -178,41 +164,9 @@ public sealed partial class Tree
         (_inLeaves, _buffered, _height) = (0, 0, 0);
         _buffer.Clear();
         _inline.Reset();
-        ForgetPages();
-    }
-
-    internal void ForgetPages()
-    {
         _leaf = null!;
         _sibling?.Reset();
         foreach (var branch in _path) branch.Reset();
-    }
-
-    /// <summary>
-    /// Prefetches the last counts and the leaves for keys with these first eight bytes, in the order of their use. It reads no page.
-    /// Returns false if the routes lead to fewer than half of the leaves.
-    /// </summary>
-    internal bool TryPrefetchRouted(ReadOnlySpan<ulong> wanted)
-    {
-        Span<uint?> parents = stackalloc uint?[wanted.Length], leaves = stackalloc uint?[wanted.Length];
-        leaves.Fill(_root);
-        for (int depth = 0; depth < _height; depth++)
-        {
-            leaves.CopyTo(parents);
-            _pages.Routes!.Guess(leaves, wanted);
-        }
-
-        int unknown = 0;
-        for (int i = 0; i < wanted.Length; i++)
-        {
-            if (leaves[i] is null) unknown++;
-            if (parents[i] is not { } parent) continue;
-            _pages.Expect(parent | PageRange.CountsFlag);
-            _pages.Expect(leaves[i] ?? parent);
-        }
-
-        _keys.Staged.Prefetch();
-        return 2 * unknown <= wanted.Length;
     }
 
     private Branch LoadBranch(int depth, uint number)
@@ -240,7 +194,6 @@ public sealed partial class Tree
     {
         _pages.Trim();
         _keys.Spend(2 + key.Length / 128);
-        if (IsDeep) _pages.NoteSearch();
         uint number = _root;
         bool isFirst = true, isLast = true, isImplied = true;
         for (int depth = 0; depth < _height; depth++)
@@ -330,7 +283,7 @@ public sealed partial class Tree
         Parent.SplitChild(first[..Math.Min(first.Length, first.CommonPrefixLength(last.Key) + 1)], right.Number, entries - kept);
         _leaf.Truncate(last.End);
 
-        for (int depth = _height - 1; _path[depth].Children > Branch.ChildrenMax; depth--)
+        for (int depth = _height - 1; _path[depth].MustSplit; depth--)
         {
             if (depth == 0)
             {
@@ -377,6 +330,24 @@ public sealed partial class Tree
         if (_leaf.Length == 0) RemoveLeaf();
         else if (Parent.Children > 1 && !isAtEnd) MergeLeaf();
         Shrink();
+    }
+
+    /// <summary>Moves the largest subtree to the trash that begins at the found place and has at most that many entries.</summary>
+    private bool TryCutSubtree(ref long count)
+    {
+        if (_height == 0 || _index > 0 || LeafCount > count) return false;
+        // An only child goes with its branch, so no branch becomes empty.
+        int depth = _height - 1;
+        while (depth > 0 && _path[depth].Index == 0 && _path[depth].Total <= count) depth--;
+        var branch = _path[depth];
+        long entries = branch.CountOf(branch.Index);
+        _trash.Add(branch.PageOf(branch.Index), _height - 1 - depth);
+        for (int above = 0; above <= depth; above++) _path[above].Add(-entries);
+        branch.Remove(branch.Index);
+        _inLeaves -= entries;
+        count -= entries;
+        Shrink();
+        return true;
     }
 
     private void RemoveLeaf()

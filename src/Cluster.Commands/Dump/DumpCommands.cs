@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
@@ -9,15 +10,16 @@ namespace Cluster.Commands;
 /// </summary>
 internal static class DumpCommands
 {
+    private const string Syntax = "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ frequency]";
+
     public static readonly DataCommand[] All =
     [
         new("dump", 2, ReadOnly, OneKey, "key", "Returns a key's value in the format of Redis.", Dump),
-        new("restore", -4, Write | Dangerous, OneKey,
-            "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-            "Creates a key from a payload of DUMP.", Restore),
+        new("restore", -4, Write | Dangerous, OneKey, Syntax, "Creates a key from a payload of DUMP.", Restore),
+        new("restore-asking", -4, Write | Dangerous, OneKey, Syntax, "RESTORE, as MIGRATE sends it from a Redis Cluster.", Restore),
     ];
 
-    private record struct Options(bool Replaces, bool Appends, bool IsAbsolute, bool HasIdleTime, bool HasFrequency);
+    private record struct Options(bool Replaces, bool Appends, bool IsAbsolute, bool HasIdleTime, bool HasFrequency, KeyHeat? Heat);
 
     private static void Dump(ref CommandCall call)
     {
@@ -30,7 +32,9 @@ internal static class DumpCommands
         if (!TryParse(ref call, out var options) || !TryCheck(ref call, options, out long expiresAt)) return;
         try
         {
-            if (TryLoad(ref call, options.Appends, expiresAt)) call.Reply.Ok();
+            if (!TryLoad(ref call, options.Appends, expiresAt)) return;
+            if (options.Heat is { } heat) call.Keys.Staged.SetHeat(call[1], heat);
+            call.Reply.Ok();
         }
         catch (DumpFormatException)
         {
@@ -39,7 +43,6 @@ internal static class DumpCommands
         }
     }
 
-    /// <summary>IDLETIME and FREQ are checked and then ignored, because no key is ever evicted.</summary>
     private static bool TryParse(ref CommandCall call, out Options options)
     {
         options = default;
@@ -53,13 +56,13 @@ internal static class DumpCommands
             {
                 if (!call.TryInteger(++i, out long seconds)) return false;
                 if (seconds < 0) return call.Fail("ERR Invalid IDLETIME value, must be >= 0"u8);
-                options.HasIdleTime = true;
+                (options.HasIdleTime, options.Heat) = (true, KeyHeat.New with { IdleSeconds = seconds });
             }
             else if (call.Is(i, "FREQ"u8) && hasValue && !options.HasIdleTime)
             {
                 if (!call.TryInteger(++i, out long frequency)) return false;
                 if (frequency is < 0 or > 255) return call.Fail("ERR Invalid FREQ value, must be >= 0 and <= 255"u8);
-                options.HasFrequency = true;
+                (options.HasFrequency, options.Heat) = (true, new KeyHeat(0, (int)frequency));
             }
             else
             {
@@ -79,9 +82,7 @@ internal static class DumpCommands
         if (!call.TryInteger(2, out long millis)) return false;
         if (millis < 0) return call.Fail("ERR Invalid TTL value, must be >= 0"u8);
         if (!DumpFormat.HasValidFooter(call.Keys, call[3])) return call.Fail("ERR DUMP payload version or checksum are wrong"u8);
-        var staged = call.Keys.Staged;
-        var at = (Int128)millis * 1000 + staged.ClusterTime - (options.IsAbsolute ? staged.TimeOfDay : 0);
-        if (millis > 0) expiresAt = (long)Int128.Clamp(at, 1, long.MaxValue);
+        if (millis > 0) expiresAt = DumpFormat.ExpiryOf(call.Keys, options.IsAbsolute ? millis : -millis);
         return true;
     }
 
@@ -89,8 +90,10 @@ internal static class DumpCommands
     {
         var keys = call.Keys;
         var input = new DumpInput(keys, call[3][..^DumpFormat.FooterBytes]);
-        var encoding = (DumpType)input.Byte();
-        var type = DumpReader.KeyTypeOf(encoding);
+        int version = DumpFormat.VersionOf(call[3]);
+        var encoding = DumpTypes.Of(input.Byte(), version);
+        if (DumpTypes.KeyTypeOf(encoding) is not { } type)
+            return call.Fail($"ERR Bad data format: {DumpFormat.Unsupported(encoding, version)}");
         ReadOnlySpan<byte> text = default;
         Collection? collection = null;
         if (type == KeyType.String)
@@ -102,7 +105,10 @@ internal static class DumpCommands
         {
             if (!appends) collection = keys.Create(type);
             else if (!call.TryOpen(1, type, out collection)) return false;
-            new DumpReader(keys, collection).Read(encoding, ref input);
+            var loader = new CollectionLoader(keys, collection, encoding);
+            new DumpReader(keys).Read(encoding, ref input, ref loader);
+            DumpFormatException.ThrowUnless(input.IsAtEnd);
+            loader.Complete();
         }
 
         if (expiresAt != 0 && expiresAt <= keys.Staged.ClusterTime)

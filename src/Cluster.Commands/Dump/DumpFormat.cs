@@ -1,27 +1,10 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;
 
-/// <summary>The first byte of a payload: a type of Redis and its encoding.</summary>
-internal enum DumpType : byte
-{
-    String = 0,
-    List = 1,
-    Set = 2,
-    Hash = 4,
-    SortedSet = 5,
-    SetOfIntegers = 11,
-    StreamWithoutCounters = 15,
-    HashInListpack = 16,
-    SortedSetInListpack = 17,
-    ListInListpacks = 18,
-    StreamWithoutActiveTimes = 19,
-    SetInListpack = 20,
-    Stream = 21,
-}
-
-/// <summary>A payload has a valid checksum, but its content is malformed or of an unknown kind.</summary>
-internal sealed class DumpFormatException() : Exception("the payload is malformed")
+/// <summary>The content of a payload or file is malformed, or of an unknown kind.</summary>
+internal sealed class DumpFormatException(string cause = "the data is malformed") : Exception(cause)
 {
     public static void ThrowUnless(bool isValid)
     {
@@ -37,23 +20,31 @@ internal static class DumpFormat
     // The first byte of a length, or of a string that is not stored as it is.
     public const byte Length14 = 0x40, Length32 = 0x80, Length64 = 0x81, Int8 = 0xc0, Int16 = 0xc1, Int32 = 0xc2, Compressed = 0xc3;
 
-    private const ushort Redis72 = 11, Redis74 = 12, Valkey9 = 80;
+    // The versions of the format, by the first release that writes them.
+    public const int Redis26 = 6, Redis4 = 8, Redis5 = 9, Redis70 = 10, Redis72 = 11, Redis74 = 12, Valkey9 = 80;
 
-    /// <summary>CRC-64/REDIS, reflected.</summary>
-    private const ulong Polynomial = 0x95ac_9329_ac4b_c9b5;
-
-    private static readonly ulong[] Remainders = [.. Enumerable.Range(0, 256).Select(RemainderOf)];
-
-    public static void AppendFooter(Keyspace keys, ByteBuffer payload)
+    public static void AppendFooter(Keyspace? keys, ByteBuffer payload, int version = Redis70)
     {
-        BinaryPrimitives.WriteUInt16LittleEndian(payload.Reserve(sizeof(ushort)), Redis72);
-        ulong checksum = ChecksumOf(keys, payload.Span);
-        BinaryPrimitives.WriteUInt64LittleEndian(payload.Reserve(sizeof(ulong)), checksum);
+        payload.AppendInteger(version, sizeof(ushort));
+        payload.AppendInteger((long)ChecksumOf(keys, payload.Span), sizeof(ulong));
     }
 
-    /// <summary>The later versions only add types, which the reader rejects.</summary>
-    public static bool HasValidFooter(Keyspace keys, ReadOnlySpan<byte> payload) => payload.Length >= FooterBytes
-        && BinaryPrimitives.ReadUInt16LittleEndian(payload[^FooterBytes..]) is <= Redis74 or Valkey9
+    public static int VersionOf(ReadOnlySpan<byte> payload) => BinaryPrimitives.ReadUInt16LittleEndian(payload[^FooterBytes..]);
+
+    public static string Unsupported(DumpType type, int version) => type == DumpType.Module
+        ? "the types of modules are not supported"
+        : $"type {(byte)type} of RDB version {version} is not supported";
+
+    /// <summary>The cluster time for ms since 1970 or, if negative, from now on.</summary>
+    public static long ExpiryOf(Keyspace keys, long millis) =>
+        Math.Max(1, keys.Staged.ExpiryOf(1000 * Math.Clamp(millis, -long.MaxValue / 1000, long.MaxValue / 1000)));
+
+    /// <summary>The ms since 1970 for a cluster time, rounded up. 0 stands for never.</summary>
+    public static long MillisOf(Keyspace keys, long at) =>
+        at == 0 ? 0 : (Math.Max(1, keys.Staged.ToTimeOfDay(HeldExpiry.Release(at))) - 1) / 1000 + 1;
+
+    /// <summary>Any version will do: a later one only adds types, and a payload is judged by its type.</summary>
+    public static bool HasValidFooter(Keyspace? keys, ReadOnlySpan<byte> payload) => payload.Length >= FooterBytes
         && BinaryPrimitives.ReadUInt64LittleEndian(payload[^sizeof(ulong)..]) == ChecksumOf(keys, payload[..^sizeof(ulong)]);
 
     /// <summary>A signed little-endian number of 1 to 8 bytes.</summary>
@@ -69,15 +60,15 @@ internal static class DumpFormat
         for (int i = 0; i < bytes; i++) to.Append((byte)(value >> (8 * i)));
     }
 
-    public static void AppendLength(this ByteBuffer to, ulong length)
+    public static void AppendLength(this ByteBuffer to, ulong length, bool isWide = false)
     {
-        if (length < 1 << 6)
+        if (length < 1 << 6 && !isWide)
         {
             to.Append((byte)length);
             return;
         }
 
-        int bytes = length < 1 << 14 ? 1 : length <= uint.MaxValue ? 4 : 8;
+        int bytes = isWide ? 8 : length < 1 << 14 ? 1 : length <= uint.MaxValue ? 4 : 8;
         to.Append(bytes == 1 ? (byte)(Length14 | (length >> 8)) : bytes == 4 ? Length32 : Length64);
         while (bytes-- > 0) to.Append((byte)(length >> (8 * bytes)));
     }
@@ -104,18 +95,9 @@ internal static class DumpFormat
         return to.Span;
     }
 
-    private static ulong ChecksumOf(Keyspace keys, ReadOnlySpan<byte> bytes)
+    private static ulong ChecksumOf(Keyspace? keys, ReadOnlySpan<byte> bytes)
     {
-        keys.Spend(bytes.Length / 32);
-        ulong crc = 0;
-        foreach (byte next in bytes) crc = Remainders[(byte)crc ^ next] ^ (crc >> 8);
-        return crc;
-    }
-
-    private static ulong RemainderOf(int value)
-    {
-        ulong crc = (ulong)value;
-        for (int bit = 0; bit < 8; bit++) crc = (crc >> 1) ^ ((crc & 1) * Polynomial);
-        return crc;
+        keys?.Spend(bytes.Length / 128);
+        return Crc64.Append(0, bytes);
     }
 }

@@ -1,22 +1,38 @@
+using Cluster.Storage.Keys;
 using static Cluster.Commands.DumpFormatException;
 
 namespace Cluster.Commands;
 
-/// <summary>Reads the lengths and strings of a payload. Anything out of bounds throws <see cref="DumpFormatException"/>.</summary>
-internal ref struct DumpInput(Keyspace keys, ReadOnlySpan<byte> bytes)
+/// <summary>
+/// Reads lengths and strings, from a payload in memory or from a <see cref="ByteSource"/>. Anything out of bounds throws
+/// <see cref="DumpFormatException"/>.
+/// </summary>
+/// <param name="keys">Those of the command whose work this is, if any.</param>
+internal ref struct DumpInput(Keyspace? keys, ReadOnlySpan<byte> bytes)
 {
+    public const int StringBytesMax = KeyOperationFormat.ValueBytesMax;
+
     /// <summary>Compression and shared field names can make a value far larger than its payload. No record holds more than this.</summary>
     private const long ExpandedBytesMax = 192 << 20;
 
+    private readonly ByteSource? _source;
     private ReadOnlySpan<byte> _rest = bytes;
     private long _expanded;
 
-    public readonly Keyspace Keys => keys;
+    public DumpInput(ByteSource source) : this(null, default) => _source = source;
 
+    public readonly Keyspace? Keys => keys;
+
+    /// <summary>For a payload.</summary>
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
+    /// <summary>A source had a string above <see cref="StringBytesMax"/>, which was read as empty.</summary>
+    public bool HasSkipped { get; private set; }
+
+    /// <summary>A source gives only a few bytes at once, which are valid until the next call.</summary>
     public ReadOnlySpan<byte> Take(ulong count)
     {
+        if (_source is not null) return _source.Take((int)count);
         ThrowUnless(count <= (ulong)_rest.Length);
         var taken = _rest[..(int)count];
         _rest = _rest[(int)count..];
@@ -33,27 +49,40 @@ internal ref struct DumpInput(Keyspace keys, ReadOnlySpan<byte> bytes)
     /// <summary>The result lies in the payload, or else in <paramref name="buffer"/>.</summary>
     public ReadOnlySpan<byte> String(ByteBuffer buffer)
     {
-        keys.Spend();
+        keys?.Spend();
         byte first = Byte();
         if (first is >= DumpFormat.Int8 and <= DumpFormat.Int32) return buffer.AssignDigits(Integer(1 << (first - DumpFormat.Int8)));
-        if (first != DumpFormat.Compressed) return Take(LengthAfter(first));
-        ulong stored = Length(), length = Length();
-        var compressed = Take(stored);
-        ThrowUnless(length <= stored * Lzf.RatioMax);
-        Expand((long)length);
+        bool isCompressed = first == DumpFormat.Compressed;
+        ulong stored = isCompressed ? Length() : LengthAfter(first), length = isCompressed ? Length() : stored;
+        ThrowUnless(stored <= uint.MaxValue && length <= stored * Lzf.RatioMax);
         buffer.Clear();
-        ThrowUnless(Lzf.TryDecompress(compressed, buffer.Reserve((int)length)));
-        return buffer.Span;
+        if (_source is not null && Math.Max(stored, length) > StringBytesMax)
+        {
+            _source.Read((long)stored, to: null);
+            HasSkipped = true;
+            return default;
+        }
+
+        if (isCompressed) Expand((long)length);
+        int expanded = isCompressed ? (int)length : 0;
+        buffer.GetSpan(expanded + (_source is null ? 0 : (int)stored));
+        var text = buffer.Reserve(expanded);
+        _source?.Read((long)stored, buffer);
+        var read = _source is null ? Take(stored) : buffer.Span[expanded..];
+        if (!isCompressed) return read;
+        ThrowUnless(Lzf.TryDecompress(read, text));
+        return text;
     }
 
     /// <summary>Counts bytes that are about to be produced without being in the payload.</summary>
     public void Expand(long count)
     {
-        if ((_expanded += count) > ExpandedBytesMax) throw new CommandLimitException("ERR the payload holds too large a value");
-        keys.Spend(count / 64);
+        if (_source is null && (_expanded += count) > ExpandedBytesMax)
+            throw new CommandLimitException("ERR the payload holds too large a value");
+        keys?.Spend(count / 64);
     }
 
-    private ulong LengthAfter(byte first)
+    public ulong LengthAfter(byte first)
     {
         if (first < DumpFormat.Length14) return first;
         if (first < DumpFormat.Length32) return (ulong)(((first - DumpFormat.Length14) << 8) | Byte());

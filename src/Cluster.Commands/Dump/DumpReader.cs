@@ -1,85 +1,127 @@
+using System.Buffers.Binary;
 using static Cluster.Commands.DumpFormatException;
 
 namespace Cluster.Commands;
 
-/// <summary>Adds the elements of a payload to a collection. A member that it has already makes the payload invalid.</summary>
-internal readonly struct DumpReader(Keyspace keys, Collection to)
+/// <summary>Decodes a value of any encoding, element by element (docs/formats/rdb.md).</summary>
+/// <param name="keys">Lends the buffers. Without it they are the reader's own, and it is meant to be reused.</param>
+internal readonly struct DumpReader(Keyspace? keys)
 {
     private const ulong PlainNode = 1, PackedNode = 2;
 
-    private readonly ByteBuffer _pack = keys.RentBuffer();
-    private readonly ByteBuffer _first = keys.RentBuffer();
-    private readonly ByteBuffer _second = keys.RentBuffer();
-    private readonly SortedSet _sorted = new(keys, to);
+    private readonly ByteBuffer _pack = keys?.RentBuffer() ?? new();
+    private readonly ByteBuffer _first = keys?.RentBuffer() ?? new();
+    private readonly ByteBuffer _second = keys?.RentBuffer() ?? new();
+    private readonly ByteBuffer _third = keys?.RentBuffer() ?? new();
 
-    public static KeyType KeyTypeOf(DumpType type) => type switch
+    /// <param name="type">One that <see cref="DumpTypes.KeyTypeOf"/> knows.</param>
+    public void Read<T>(DumpType type, ref DumpInput input, ref T to) where T : IValueSink
     {
-        DumpType.String => KeyType.String,
-        DumpType.List or DumpType.ListInListpacks => KeyType.List,
-        DumpType.Set or DumpType.SetOfIntegers or DumpType.SetInListpack => KeyType.Set,
-        DumpType.Hash or DumpType.HashInListpack => KeyType.Hash,
-        DumpType.SortedSet or DumpType.SortedSetInListpack => KeyType.SortedSet,
-        DumpType.Stream or DumpType.StreamWithoutActiveTimes or DumpType.StreamWithoutCounters => KeyType.Stream,
-        _ => throw new DumpFormatException(),
+        long earliest = type is DumpType.ExpiringHash or DumpType.ExpiringHashInListpack ? input.Integer(sizeof(long)) : 1;
+        switch (type)
+        {
+            case DumpType.String:
+                to.Element(input.String(_first));
+                break;
+            case <= DumpType.SortedSet or DumpType.EarlyExpiringHash or DumpType.ExpiringHash or DumpType.ValkeyExpiringHash:
+                for (ulong left = input.Length(); left > 0; left--) ReadElement(type, earliest, ref input, ref to);
+                break;
+            case DumpType.ListInZiplists or DumpType.ListInListpacks:
+                for (ulong left = input.Length(); left > 0; left--)
+                {
+                    ulong kind = type == DumpType.ListInListpacks ? input.Length() : PackedNode;
+                    ThrowUnless(kind is PlainNode or PackedNode);
+                    if (kind == PlainNode) to.Element(input.String(_first));
+                    else ReadPacked(type, ref input, ref to);
+                }
+
+                break;
+            case var _ when DumpTypes.KeyTypeOf(type) == KeyType.Stream:
+                new StreamDumpReader(type, _pack, _first, _second, _third).Read(ref input, ref to);
+                break;
+            default:
+                ReadPacked(type, ref input, ref to);
+                break;
+        }
+    }
+
+    private static double ScoreOf(ReadOnlySpan<byte> text) => DoubleText.TryParse(text, out double score) ? score : double.NaN;
+
+    private static double ReadTextScore(ref DumpInput input) => input.Byte() switch
+    {
+        253 => double.NaN,
+        254 => double.PositiveInfinity,
+        255 => double.NegativeInfinity,
+        var length => ScoreOf(input.Take(length)),
     };
 
-    public void Read(DumpType type, ref DumpInput input)
+    private ReadOnlySpan<byte> BytesOf(double score)
     {
-        if (to.Type == KeyType.Stream) new StreamDumpReader(keys, to, type).Read(ref input);
-        else if (type == DumpType.SetOfIntegers) ReadIntegers(input.String(_pack));
-        else if (type == DumpType.ListInListpacks) ReadNodes(ref input);
-        else if (type > DumpType.SortedSet) ReadListpack(input.String(_pack));
-        else ReadPlain(ref input);
-        ThrowUnless(input.IsAtEnd && !to.IsEmpty);
+        ThrowUnless(!double.IsNaN(score));
+        _second.Clear();
+        BinaryPrimitives.WriteDoubleLittleEndian(_second.Reserve(sizeof(double)), score == 0 ? 0 : score);
+        return _second.Span;
     }
 
-    private void ReadPlain(ref DumpInput input)
+    private void ReadElement<T>(DumpType type, long earliest, ref DumpInput input, ref T to) where T : IValueSink
     {
-        for (ulong left = input.Length(); left > 0; left--)
+        long time = type is DumpType.EarlyExpiringHash or DumpType.ExpiringHash ? (long)input.Length() : 0;
+        if (time != 0) time += earliest - 1;
+        var element = input.String(_first);
+        var value = type switch
         {
-            var element = input.String(_first);
-            if (to.Type == KeyType.SortedSet) AddScored(element, BitConverter.Int64BitsToDouble(input.Integer(sizeof(double))));
-            else Add(element, to.Type == KeyType.Hash ? input.String(_second) : default);
-        }
+            DumpType.List or DumpType.Set => default,
+            DumpType.SortedSet => BytesOf(BinaryPrimitives.ReadDoubleLittleEndian(input.Take(sizeof(double)))),
+            DumpType.SortedSetWithTextScores => BytesOf(ReadTextScore(ref input)),
+            _ => input.String(_second),
+        };
+        if (type == DumpType.ValkeyExpiringHash && input.Integer(sizeof(long)) is not -1 and var at) time = Math.Max(1, at);
+        ThrowUnless(time >= 0);
+        if (!input.HasSkipped) to.Element(element, value, time);
     }
 
-    private void ReadListpack(ReadOnlySpan<byte> bytes)
+    private void ReadPacked<T>(DumpType type, ref DumpInput input, ref T to) where T : IValueSink
     {
-        for (var pack = new ListpackReader(keys, bytes); !pack.IsAtEnd;)
+        var bytes = input.String(_pack);
+        if (input.HasSkipped) return;
+        if (type == DumpType.SetOfIntegers) ReadIntegers(new DumpInput(keys, bytes), ref to);
+        else if (type == DumpType.HashInZipmap) ReadZipmap(new DumpInput(keys, bytes), ref to);
+        else ReadSequence(type, new ListpackReader(keys, bytes, isZiplist: type <= DumpType.ListInZiplists), ref to);
+    }
+
+    private void ReadSequence<T>(DumpType type, ListpackReader pack, ref T to) where T : IValueSink
+    {
+        for (var kind = DumpTypes.KeyTypeOf(type); !pack.IsAtEnd;)
         {
             var element = pack.String(_first);
-            var value = to.Type is KeyType.Hash or KeyType.SortedSet ? pack.String(_second) : default;
-            if (to.Type == KeyType.SortedSet) AddScored(element, DoubleText.TryParse(value, out double score) ? score : double.NaN);
-            else Add(element, value);
-        }
-    }
-
-    private void ReadNodes(ref DumpInput input)
-    {
-        for (ulong left = input.Length(); left > 0; left--)
-        {
-            ulong kind = input.Length();
-            ThrowUnless(kind is PlainNode or PackedNode);
-            if (kind == PlainNode) Add(input.String(_first), default);
-            else ReadListpack(input.String(_pack));
+            var value = kind is KeyType.Hash or KeyType.SortedSet ? pack.String(_second) : default;
+            long time = type.HasFieldTimes() ? pack.Integer() : 0;
+            ThrowUnless(time >= 0);
+            to.Element(element, kind == KeyType.SortedSet ? BytesOf(ScoreOf(value)) : value, time);
         }
     }
 
     /// <summary>`u32 width, u32 count`, then the numbers.</summary>
-    private void ReadIntegers(ReadOnlySpan<byte> bytes)
+    private void ReadIntegers<T>(DumpInput set, ref T to) where T : IValueSink
     {
-        var set = new DumpInput(keys, bytes);
         long width = set.Integer(sizeof(uint)), count = set.Integer(sizeof(uint));
         ThrowUnless(width is 2 or 4 or 8);
-        for (; count > 0; count--) Add(_first.AssignDigits(set.Integer((int)width)), default);
+        for (; count > 0; count--) to.Element(_first.AssignDigits(set.Integer((int)width)));
         ThrowUnless(set.IsAtEnd);
     }
 
-    private void Add(ReadOnlySpan<byte> element, ReadOnlySpan<byte> value)
+    /// <summary>`u8 count`, then `length, field, length, u8 unused, value, unused bytes` up to an end mark.</summary>
+    private static void ReadZipmap<T>(DumpInput map, ref T to) where T : IValueSink
     {
-        if (to.Type == KeyType.List) to.Tree.InsertAt(to.Tree.Count, element);
-        else ThrowUnless(to.Table.Set(element, value));
-    }
+        map.Byte();
+        while (map.Byte() is not Listpack.End and var first)
+        {
+            var field = map.Take(Ziplist.LengthAfter(first, ref map));
+            ulong length = Ziplist.LengthAfter(map.Byte(), ref map), unused = map.Byte();
+            to.Element(field, map.Take(length));
+            map.Take(unused);
+        }
 
-    private void AddScored(ReadOnlySpan<byte> member, double score) => ThrowUnless(!double.IsNaN(score) && _sorted.Add(member, score));
+        ThrowUnless(map.IsAtEnd);
+    }
 }

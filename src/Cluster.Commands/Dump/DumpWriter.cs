@@ -1,25 +1,23 @@
+using System.Buffers.Binary;
+
 namespace Cluster.Commands;
 
 /// <summary>Receives a payload, which is valid only during the call.</summary>
 public delegate void DumpPartHandler(ReadOnlySpan<byte> payload);
 
-/// <summary>Writes a key as a payload of DUMP, in the plain encodings of Redis 7.2.</summary>
-public sealed partial class DumpWriter
+/// <summary>Writes a stored key as a payload of DUMP.</summary>
+public sealed class DumpWriter
 {
-    private const int PartElementsMax = 2048;
-    private const int PartBytesAim = 1 << 20;
+    /// <summary>The cursor of a hash table is that of a scan, and in these low bits a place within the bucket.</summary>
+    private const int BucketBits = 24;
 
     private readonly Keyspace _keys;
-    private readonly DumpPartHandler? _earlierParts;
-    private readonly ByteBuffer _payload;
-    private readonly ByteBuffer _header;
-    private DumpType _type;
+    private readonly ValueEncoder _to;
+    private readonly long _bytesMax;
+    private long _cursor;
 
-    /// <summary>The elements in the payload, or the nodes of a stream.</summary>
-    private long _count;
-
-    private DumpWriter(Keyspace keys, DumpPartHandler? earlierParts) =>
-        (_keys, _earlierParts, _payload, _header) = (keys, earlierParts, keys.RentBuffer(), keys.RentBuffer());
+    private DumpWriter(Keyspace keys, DumpPartHandler? earlierParts, long cursor, long bytesMax) =>
+        (_keys, _to, _cursor, _bytesMax) = (keys, new ValueEncoder(keys, earlierParts), cursor, bytesMax);
 
     /// <summary>The key must exist. The result is valid until the command ends.</summary>
     /// <param name="earlierParts">
@@ -27,72 +25,137 @@ public sealed partial class DumpWriter
     /// </param>
     public static ReadOnlySpan<byte> Write(Keyspace keys, scoped ReadOnlySpan<byte> key, DumpPartHandler? earlierParts = null)
     {
-        var writer = new DumpWriter(keys, earlierParts);
-        var type = keys.Find(key).Type;
-        if (type == KeyType.String) writer._payload.AppendString(keys.ReadString(key).Span);
-        else writer.WriteCollection(keys.Open(key, type)!);
-        return writer.Finish();
+        var writer = new DumpWriter(keys, earlierParts, cursor: 0, earlierParts is null ? ReplyBuffer.BytesMax : long.MaxValue);
+        return writer.TryWriteAll(key, isForRedis: earlierParts is null) ? writer._to.EndPayload() : throw ReplyBuffer.TooLarge();
     }
 
-    private void WriteCollection(Collection collection)
+    /// <summary>About that many bytes from a cursor on, which holds only while the key is unchanged. 0 is the start and the end.</summary>
+    internal static ReadOnlySpan<byte> WritePart(Keyspace keys, scoped ReadOnlySpan<byte> key, scoped ref long cursor, long bytes)
     {
-        switch (collection.Type)
+        var writer = new DumpWriter(keys, earlierParts: null, cursor, bytes);
+        cursor = writer.TryWriteAll(key, isForRedis: false) ? 0 : writer._cursor;
+        return writer._to.EndPayload();
+    }
+
+    /// <summary>Moves the cursor past an element, unless that belongs to the next part.</summary>
+    private bool Takes(long bytes)
+    {
+        if (_to.Elements > 0 && _to.Bytes + bytes > _bytesMax) return false;
+        _cursor++;
+        return true;
+    }
+
+    private bool TryWriteAll(ReadOnlySpan<byte> key, bool isForRedis)
+    {
+        var type = _keys.Find(key).Type;
+        if (type == KeyType.String)
         {
-            case KeyType.List:
-                _type = DumpType.List;
-                foreach (var entry in collection.Tree) BeginElement(entry.Value);
-                break;
-            case KeyType.Set or KeyType.Hash:
-                _type = collection.Type == KeyType.Set ? DumpType.Set : DumpType.Hash;
-                foreach (var entry in collection.Table)
-                {
-                    BeginElement(entry.Key);
-                    if (_type == DumpType.Hash) _payload.AppendString(entry.Value);
-                }
-
-                break;
-            case KeyType.SortedSet:
-                _type = DumpType.SortedSet;
-                foreach (var element in new SortedSet(_keys, collection))
-                {
-                    BeginElement(element.Member);
-                    _payload.AppendInteger(BitConverter.DoubleToInt64Bits(element.Score), sizeof(double));
-                }
-
-                break;
-            default:
-                _type = DumpType.Stream;
-                WriteStream(new StoredStream(_keys, collection));
-                break;
+            _to.Element(_keys.ReadString(key).Span);
+            return true;
         }
+
+        var collection = _keys.Open(key, type)!;
+        if (type == KeyType.Stream) return TryWriteStream(new StoredStream(_keys, collection), isForRedis);
+        _to.Begin(DumpTypes.For(type, type == KeyType.Hash && collection.Expiries.Any));
+        return type == KeyType.List ? TryWriteList(collection.Tree)
+            : type == KeyType.SortedSet ? TryWriteSorted(new SortedSet(_keys, collection))
+            : TryWriteTable(collection);
     }
 
-    private void BeginElement(ReadOnlySpan<byte> first)
+    private bool TryWriteList(Tree list)
     {
-        if (IsPartFull(_count)) EndPart();
-        _payload.AppendString(first);
-        _count++;
+        foreach (var entry in list.Read(Math.Min(_cursor, list.Count)))
+        {
+            if (!Takes(entry.ValueLength)) return false;
+            _to.Element(entry.Value);
+        }
+
+        return true;
     }
 
-    private bool IsPartFull(long elements)
+    private bool TryWriteSorted(SortedSet set)
     {
-        if (_earlierParts is null && _payload.Length > ReplyBuffer.BytesMax) throw ReplyBuffer.TooLarge();
-        return _earlierParts is not null && (elements >= PartElementsMax || _payload.Length >= PartBytesAim);
+        Span<byte> score = stackalloc byte[sizeof(double)];
+        foreach (var element in set.Read(Math.Min(_cursor, set.Count), set.Count))
+        {
+            if (!Takes(element.Member.Length)) return false;
+            BinaryPrimitives.WriteDoubleLittleEndian(score, element.Score);
+            _to.Element(element.Member, score);
+        }
+
+        return true;
     }
 
-    private void EndPart()
+    private bool TryWriteTable(Collection collection)
     {
-        _earlierParts!(Finish());
-        _payload.Clear();
-        _count = 0;
+        do
+        {
+            var bucket = collection.Table.Scan((ulong)_cursor >> BucketBits, count: 1);
+            for (long skipped = _cursor & ((1 << BucketBits) - 1); bucket.MoveNext();)
+            {
+                var entry = bucket.Current;
+                if (skipped-- > 0) continue;
+                if (!Takes(entry.Key.Length + entry.ValueLength)) return false;
+                long expiresAt = _to.Type.HasFieldTimes() ? DumpFormat.MillisOf(_keys, collection.Expiries.Of(entry.Key)) : 0;
+                _to.Element(entry.Key, entry.Value, expiresAt);
+            }
+
+            _cursor = (long)bucket.Cursor << BucketBits;
+        }
+        while (_cursor != 0);
+        return true;
     }
 
-    private ReadOnlySpan<byte> Finish()
+    /// <summary>The cursor counts the entries, and then the groups, consumers and pending entries in the order of the payload.</summary>
+    private bool TryWriteStream(StoredStream stream, bool isForRedis)
     {
-        _header.Assign([(byte)_type]);
-        if (_type != DumpType.String) _header.AppendLength((ulong)_count);
-        _payload.Splice(0, 0, _header.Span);
-        DumpFormat.AppendFooter(_keys, _payload);
-        return _payload.Span;
+        bool isPlain = stream.Groups.Count == 0 && stream.EntriesAdded == stream.Length && stream.MaxDeletedId == StreamId.Zero;
+        _to.Begin(!isForRedis ? DumpType.Stream : isPlain ? DumpType.StreamWithoutCounters : DumpType.StreamWithoutActiveTimes);
+        foreach (var entry in stream.Entries.Read(Math.Min(_cursor, stream.Length)))
+        {
+            if (!Takes(entry.ValueLength)) return false;
+            _to.Entry(StoredStream.IdOf(entry), entry.Value);
+        }
+
+        _to.Counters(new StreamCounters(stream.LastId, stream.MaxDeletedId, stream.EntriesAdded));
+        long end = stream.Length;
+        foreach (var entry in stream.Groups)
+        {
+            long start = end;
+            var group = new ConsumerGroup(stream, entry);
+            if ((end += 1 + group.Consumers.Count + group.Pending.Count) > _cursor && !TryWriteGroup(group, start)) return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>It asks for room after an item, so that a part which repeats long names still advances.</summary>
+    private bool TryWriteGroup(ConsumerGroup group, long place)
+    {
+        _to.Group(group.Name, group.LastId, group.EntriesRead);
+        if (place++ == _cursor && !Passes()) return false;
+        foreach (var entry in group.Consumers)
+        {
+            var consumer = Consumer.Of(entry);
+            var owned = group.PendingOf(consumer);
+            long start = place;
+            if ((place += 1 + owned.Count) <= _cursor) continue;
+            _to.Consumer(OwnedRange.NameOf(entry), consumer.SeenAt, consumer.ActiveAt);
+            if (start == _cursor && !Passes()) return false;
+            foreach (var item in owned with { Start = owned.Start + _cursor - start - 1, Count = place - _cursor })
+            {
+                var pending = group.GetPending(OwnedRange.IdOf(item));
+                _to.Pending(OwnedRange.IdOf(item), pending.DeliveredAt, pending.Deliveries);
+                if (!Passes()) return false;
+            }
+        }
+
+        return true;
+
+        bool Passes()
+        {
+            _cursor++;
+            return _to.Bytes <= _bytesMax;
+        }
     }
 }

@@ -17,16 +17,19 @@ internal static class Listpack
     public static int TrailerBytes(int size) => size <= 127 ? 1 : size < 16_383 ? 2 : size < 2_097_151 ? 3 : size < 268_435_455 ? 4 : 5;
 }
 
-/// <summary>Reads a <see cref="Listpack"/>. Anything out of bounds throws <see cref="DumpFormatException"/>.</summary>
+/// <summary>Reads a <see cref="Listpack"/> or ziplist. Anything out of bounds throws <see cref="DumpFormatException"/>.</summary>
 internal ref struct ListpackReader
 {
+    private readonly bool _isZiplist;
     private DumpInput _input;
 
-    public ListpackReader(Keyspace keys, ReadOnlySpan<byte> bytes)
+    public ListpackReader(Keyspace? keys, ReadOnlySpan<byte> bytes, bool isZiplist = false)
     {
-        ThrowUnless(bytes.Length > Listpack.HeaderBytes && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == bytes.Length);
+        _isZiplist = isZiplist;
+        int headerBytes = isZiplist ? Ziplist.HeaderBytes : Listpack.HeaderBytes;
+        ThrowUnless(bytes.Length > headerBytes && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == bytes.Length);
         ThrowUnless(bytes[^1] == Listpack.End);
-        _input = new DumpInput(keys, bytes[Listpack.HeaderBytes..^1]);
+        _input = new DumpInput(keys, bytes[headerBytes..^1]);
     }
 
     public readonly bool IsAtEnd => _input.IsAtEnd;
@@ -39,7 +42,8 @@ internal ref struct ListpackReader
     /// <summary>Returns null for a string.</summary>
     private long? Next(out ReadOnlySpan<byte> text)
     {
-        _input.Keys.Spend();
+        _input.Keys?.Spend();
+        if (_isZiplist) return Ziplist.Next(ref _input, out text);
         int first = _input.Byte();
         ThrowUnless(first <= Listpack.Int64);
         int more = first switch
@@ -73,6 +77,8 @@ internal sealed class ListpackWriter(ByteBuffer to)
 {
     private int _elements;
 
+    public int Length => to.Length;
+
     public void Begin()
     {
         to.Clear();
@@ -98,7 +104,7 @@ internal sealed class ListpackWriter(ByteBuffer to)
         EndElement(start);
     }
 
-    public ReadOnlySpan<byte> End()
+    public Span<byte> End()
     {
         to.Append(Listpack.End);
         BinaryPrimitives.WriteInt32LittleEndian(to.Span, to.Length);

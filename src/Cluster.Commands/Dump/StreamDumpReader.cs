@@ -1,42 +1,42 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using static Cluster.Commands.DumpFormatException;
 
 namespace Cluster.Commands;
 
-/// <summary>Adds the entries and groups of a payload to a stream. <see cref="DumpWriter"/> describes the layout.</summary>
-internal sealed class StreamDumpReader(Keyspace keys, Collection to, DumpType type)
+/// <summary>Decodes one stream. <see cref="StreamEncoder"/> describes the layout.</summary>
+internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text, ByteBuffer fields, ByteBuffer items)
 {
     public const int IdBytes = 16;
     public const long DeletedFlag = 1, SameFieldsFlag = 2;
 
-    private readonly ByteBuffer _pack = keys.RentBuffer();
-    private readonly ByteBuffer _text = keys.RentBuffer();
-    private readonly ByteBuffer _groupName = keys.RentBuffer();
-    private readonly ByteBuffer _fields = keys.RentBuffer();
-    private readonly ByteBuffer _items = keys.RentBuffer();
+    private StreamId _first, _last;
+    private long _length;
 
-    /// <summary>The group's pending entries that no consumer has named yet.</summary>
-    private readonly HashTable _unowned = keys.Create(KeyType.Hash).Table;
-
-    private StoredStream _stream = new(keys, to);
-
-    public void Read(ref DumpInput input)
+    private record struct Delivery(StreamId Id, long At, long Count) : IComparable<Delivery>
     {
-        long before = _stream.Length;
-        for (ulong nodes = input.Length(); nodes > 0; nodes--) ReadNode(ref input);
-        ThrowUnless(input.Length() == (ulong)(_stream.Length - before));
-        var last = ReadId(ref input);
-        ThrowUnless(last >= _stream.LastId);
-        _stream.LastId = last;
+        /// <summary>The count once a consumer has named the entry.</summary>
+        public const long Owned = -1;
+
+        public readonly int CompareTo(Delivery other) => Id < other.Id ? -1 : Id == other.Id ? 0 : 1;
+    }
+
+    public void Read<T>(ref DumpInput input, ref T to) where T : IValueSink
+    {
+        for (ulong nodes = input.Length(); nodes > 0; nodes--) ReadNode(ref input, ref to);
+        input.Length(); // Old releases have stored wrong lengths. The entries decide.
+        var counters = new StreamCounters(ReadId(ref input), StreamId.Zero, _length);
         if (type != DumpType.StreamWithoutCounters)
         {
-            _ = ReadId(ref input); // The first ID follows from the entries.
-            (_stream.MaxDeletedId, _stream.EntriesAdded) = (ReadId(ref input), (long)input.Length());
+            ReadId(ref input); // The first ID follows from the entries.
+            counters = counters with { MaxDeleted = ReadId(ref input), Added = (long)input.Length() };
         }
 
-        ThrowUnless(_stream.EntriesAdded >= 0);
-        _stream.Save();
-        for (ulong groups = input.Length(); groups > 0; groups--) ReadGroup(ref input);
+        ThrowUnless(counters.Last >= _last && counters.Added >= 0);
+        _last = counters.Last;
+        to.Counters(counters);
+        for (ulong groups = input.Length(); groups > 0; groups--) ReadGroup(ref input, ref to);
+        if (type >= DumpType.StreamWithProducers) SkipProducers(ref input);
     }
 
     private static StreamId ReadId(ref DumpInput input) => new(input.Length(), input.Length());
@@ -47,79 +47,100 @@ internal sealed class StreamDumpReader(Keyspace keys, Collection to, DumpType ty
         return new StreamId(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[sizeof(ulong)..]));
     }
 
-    private void ReadNode(ref DumpInput input)
+    private static void ReadOwned<T>(ulong count, Span<Delivery> deliveries, scoped ref DumpInput input, ref T to) where T : IValueSink
     {
-        var origin = IdOf(input.String(_text));
-        var pack = new ListpackReader(keys, input.String(_pack));
+        for (; count > 0; count--)
+        {
+            int index = deliveries.BinarySearch(new Delivery(IdOf(input.Take(IdBytes)), 0, 0));
+            ThrowUnless(index >= 0 && deliveries[index].Count >= 0);
+            to.Pending(deliveries[index].Id, deliveries[index].At, deliveries[index].Count);
+            deliveries[index].Count = Delivery.Owned;
+        }
+    }
+
+    private void ReadNode<T>(ref DumpInput input, ref T to) where T : IValueSink
+    {
+        var origin = IdOf(input.String(text));
+        var bytes = input.String(node);
+        if (input.HasSkipped) return;
+        var pack = new ListpackReader(input.Keys, bytes);
         long entries = pack.Integer() + pack.Integer();
-        _fields.Clear();
-        for (long fields = pack.Integer(); fields > 0; fields--) StoredStream.AppendItem(_fields, pack.String(_text));
+        fields.Clear();
+        for (long left = pack.Integer(); left > 0; left--) StoredStream.AppendItem(fields, pack.String(text));
         ThrowUnless(pack.Integer() == 0);
         for (; entries > 0; entries--)
         {
             long flags = pack.Integer();
             var id = new StreamId(origin.Millis + (ulong)pack.Integer(), origin.Sequence + (ulong)pack.Integer());
             bool hasSameFields = (flags & SameFieldsFlag) != 0;
-            if (hasSameFields) input.Expand(_fields.Length);
+            if (hasSameFields) input.Expand(fields.Length);
             ReadItems(ref pack, hasSameFields);
             _ = pack.Integer(); // The number of its elements, for readers that go backwards.
             if ((flags & DeletedFlag) != 0) continue;
-            ThrowUnless(id > _stream.LastId && _items.Length > 0);
-            _stream.Add(id, _items.Span);
+            ThrowUnless(id > _last && items.Length > 0);
+            if (_length++ == 0) _first = id;
+            to.Entry(_last = id, items.Span);
         }
 
         ThrowUnless(pack.IsAtEnd);
     }
 
-    private void ReadItems(ref ListpackReader pack, bool hasSameFields)
+    private readonly void ReadItems(ref ListpackReader pack, bool hasSameFields)
     {
-        _items.Clear();
+        items.Clear();
         long ownFields = hasSameFields ? 0 : pack.Integer();
-        for (int at = 0; hasSameFields ? at < _fields.Length : ownFields-- > 0;)
+        for (int at = 0; hasSameFields ? at < fields.Length : ownFields-- > 0;)
         {
-            StoredStream.AppendItem(_items, hasSameFields ? StoredStream.ReadItem(_fields.Span, ref at) : pack.String(_text));
-            StoredStream.AppendItem(_items, pack.String(_text));
+            StoredStream.AppendItem(items, hasSameFields ? StoredStream.ReadItem(fields.Span, ref at) : pack.String(text));
+            StoredStream.AppendItem(items, pack.String(text));
         }
     }
 
-    /// <summary>A later part of a stream may repeat a group or consumer, with further pending entries.</summary>
-    private void ReadGroup(ref DumpInput input)
+    private readonly void ReadGroup<T>(ref DumpInput input, ref T to) where T : IValueSink
     {
-        var name = input.String(_groupName);
+        var name = input.String(text);
         var last = ReadId(ref input);
-        long entriesRead = type == DumpType.StreamWithoutCounters ? _stream.AddedUpTo(last) : (long)input.Length();
-        bool isKnown = ConsumerGroup.TryFind(_stream, name, out var group);
-        ThrowUnless(entriesRead >= StoredStream.Unknown && (to.Existed || !isKnown));
-        if (!isKnown) group = ConsumerGroup.Create(ref _stream, name, last, entriesRead);
+        long entriesRead = type != DumpType.StreamWithoutCounters ? (long)input.Length()
+            : last == _last || _length == 0 ? _length
+            : last > _first ? StoredStream.Unknown
+            : last == _first ? 1 : 0;
+        ThrowUnless(entriesRead >= StoredStream.Unknown);
+        to.Group(name, last, entriesRead);
 
-        Span<byte> delivery = stackalloc byte[2 * sizeof(long)];
+        items.Clear();
         for (ulong pending = input.Length(); pending > 0; pending--)
+            items.Append(MemoryMarshal.AsBytes([new Delivery(IdOf(input.Take(IdBytes)), input.Integer(8), (long)input.Length())]));
+        var deliveries = MemoryMarshal.Cast<byte, Delivery>(items.Span);
+        input.Keys?.Spend(deliveries.Length);
+        deliveries.Sort();
+        for (ulong consumers = input.Length(); consumers > 0; consumers--)
         {
-            var id = input.Take(IdBytes);
-            input.Take(sizeof(long)).CopyTo(delivery);
-            BinaryPrimitives.WriteUInt64LittleEndian(delivery[sizeof(long)..], input.Length());
-            ThrowUnless(_unowned.Set(id, delivery));
+            name = input.String(text);
+            long seenAt = input.Integer(sizeof(long));
+            to.Consumer(name, seenAt, type >= DumpType.Stream ? input.Integer(sizeof(long)) : seenAt);
+            ReadOwned(input.Length(), deliveries, ref input, ref to);
         }
 
-        for (ulong consumers = input.Length(); consumers > 0; consumers--) ReadConsumer(ref input, ref group);
-        ThrowUnless(_unowned.Count == 0);
+        // XNACK leaves entries without an owner. Here each needs one, and Redis shows them under the empty name too.
+        if (type == DumpType.StreamWithReleases && input.Length() is > 0 and var released)
+        {
+            to.Consumer([], seenAt: 0, Consumer.Never);
+            ReadOwned(released, deliveries, ref input, ref to);
+        }
+
+        foreach (var delivery in deliveries) ThrowUnless(delivery.Count == Delivery.Owned);
     }
 
-    private void ReadConsumer(scoped ref DumpInput input, scoped ref ConsumerGroup group)
+    /// <summary>What XADD with IDMP remembers: two limits, each producer's recent entries, and two counts.</summary>
+    private readonly void SkipProducers(ref DumpInput input)
     {
-        var name = input.String(_text);
-        if (group.TryFindConsumer(name, out var consumer)) ThrowUnless(to.Existed);
-        else consumer = group.AddConsumer(ref _stream, name);
-        long seenAt = input.Integer(sizeof(long));
-        long activeAt = type == DumpType.Stream ? input.Integer(sizeof(long)) : seenAt;
-        group.SaveConsumer(name, consumer with { SeenAt = seenAt, ActiveAt = activeAt });
-        for (ulong pending = input.Length(); pending > 0; pending--)
+        _ = (input.Length(), input.Length());
+        for (ulong producers = input.Length(); producers > 0; producers--)
         {
-            var id = input.Take(IdBytes);
-            ThrowUnless(_unowned.TryFind(id, out var delivery));
-            long at = DumpFormat.IntegerOf(delivery.Value[..sizeof(long)]), times = DumpFormat.IntegerOf(delivery.Value[sizeof(long)..]);
-            group.SetPending(IdOf(id), new PendingEntry(consumer.Number, at, times));
-            _unowned.Remove(id);
+            input.String(text);
+            for (ulong entries = input.Length(); entries > 0; entries--, ReadId(ref input)) input.String(text);
         }
+
+        _ = (input.Length(), input.Length());
     }
 }

@@ -53,6 +53,10 @@ public static class BlockingCalls
     public static void WaitToRead(this ref CommandCall call, int firstKey, int keys) =>
         Wait(ref call, new WaitTerms(WaitKind.Read, KeyType.Stream, firstKey, keys));
 
+    /// <summary>Like <see cref="WaitToRead"/>, for the series that an argument names in partitions of a journal.</summary>
+    internal static void WaitForSeries(this ref CommandCall call, int series, int firstKey, int keys) =>
+        Wait(ref call, new WaitTerms(WaitKind.Read, KeyType.String, firstKey, keys, series));
+
     /// <summary>Waits for entries that are new to a group. The command also runs again when a stream is deleted or replaced.</summary>
     /// <param name="group">The argument that names the group.</param>
     public static void WaitInGroup(this ref CommandCall call, int group, int firstKey, int keys, long count) =>

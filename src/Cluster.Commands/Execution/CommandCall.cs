@@ -75,7 +75,7 @@ public ref struct CommandCall
     /// <summary>Looks up a key that must be a string or absent.</summary>
     public bool TryFindString(int index, out StoredKey key)
     {
-        key = Keys.Find(this[index]);
+        key = Keys.Measure(this[index], Keys.Find(this[index]));
         return key.Type == KeyType.String || Fail(WrongType);
     }
 

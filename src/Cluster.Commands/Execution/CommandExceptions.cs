@@ -9,4 +9,8 @@ public sealed class CommandInterruptedException() : Exception("the command was i
 /// A command has passed a limit, or was killed. The message is the client's error. It ends the whole transaction or script, and nothing
 /// of that takes effect.
 /// </summary>
-public sealed class CommandLimitException(string error) : Exception(error);
+public sealed class CommandLimitException(string error) : Exception(error)
+{
+    public static CommandLimitException NoMemory() =>
+        new("OOM command not allowed: it needs more memory than the node has free (cluster.memory-limit)");
+}

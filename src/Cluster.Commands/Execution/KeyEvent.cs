@@ -14,4 +14,6 @@ public enum KeyEvent
     Expired = 64,
     Stream = 128,
     New = 256,
+    Evicted = 512,
+    Miss = 8192,
 }

@@ -13,16 +13,24 @@ public enum KeyType : byte
     Stream = 5,
 }
 
-/// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages. A string has the tag 0.</summary>
+/// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages.</summary>
 public static class KeyTags
 {
+    /// <summary>A hash in which fields expire. It always has pages.</summary>
+    internal const byte ExpiringFields = 6 | PagesFlag;
+
+    /// <summary>Such a hash that is stored with the expiry time of its last field, because no field outlives that.</summary>
+    internal const byte EndsWithFields = 7 | PagesFlag;
+
     private const byte PagesFlag = 8;
 
     private static readonly byte[][] Names = [.. Enum.GetValues<KeyType>().Select(type => Encoding.ASCII.GetBytes(NameOf(type)))];
 
     public static byte Of(KeyType type, bool hasPages) => (byte)((byte)type | (hasPages ? PagesFlag : 0));
 
-    public static KeyType TypeOf(byte tag) => (KeyType)(tag & ~PagesFlag);
+    public static KeyType TypeOf(byte tag) => HasFieldExpiry(tag) ? KeyType.Hash : (KeyType)(tag & ~PagesFlag);
+
+    public static bool HasFieldExpiry(byte tag) => tag >= ExpiringFields;
 
     public static bool HasPages(byte tag) => (tag & PagesFlag) != 0;
 
@@ -41,7 +49,7 @@ public static class KeyTags
 }
 
 /// <summary>What is known of a key without reading its value.</summary>
-/// <param name="Length">The bytes of a string, or of a collection's head.</param>
+/// <param name="Length">The bytes of a small string, or of a head. See <see cref="Keyspace.Measure"/>.</param>
 /// <param name="ExpiresAt">µs of cluster time; 0 for never.</param>
 /// <param name="Version">Differs from that of every other value in the store, with its pages. 0 for a value that is only staged.</param>
 public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt, long Version = 0)

@@ -1,4 +1,5 @@
 using Cluster.Commands.Scripting;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;
 
@@ -26,7 +27,7 @@ public sealed class Keyspace
 
     private Collection? _firstNamed;
 
-    /// <summary>C28: a large list, stream or sorted set as its last command has left it. The next one reads fewer pages.</summary>
+    /// <summary>C28: a large list or stream as its last command has left it. The next one reads fewer pages.</summary>
     private Collection? _kept;
 
     private int _buffersUsed;
@@ -49,6 +50,18 @@ public sealed class Keyspace
 
     public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
 
+    /// <summary>Whether every node can read the formats of feature level 7.</summary>
+    internal Func<bool> AllowsLevel7 { get; set; } = static () => true;
+
+    /// <summary>Whether large strings are written in pages (C35).</summary>
+    internal Func<bool> PagesStrings { get; set; } = static () => true;
+
+    /// <inheritdoc cref="StringHead.PageBits"/>
+    internal int StringPageBits { get; set; } = StoredString.DefaultPageBits;
+
+    /// <summary>A range of more entries goes to the <see cref="Trash"/>.</summary>
+    internal int RemovedAtOnceMax { get; set; } = Trash.DefaultRemovedAtOnceMax;
+
     /// <summary>The reply of a command that a script calls.</summary>
     internal ReplyBuffer ScriptReply => field ??= new ReplyBuffer(this);
 
@@ -60,29 +73,31 @@ public sealed class Keyspace
     /// <summary>The time of day in ms since 1970. It stands still within a transaction or script.</summary>
     public long NowMillis => Staged.TimeOfDay / 1000;
 
+    /// <summary>`maxmemory` is reached, and the running script has not begun to write.</summary>
+    internal bool RefusesData { get; set; }
+
+    /// <summary>`maxmemory-policy` is not `noeviction`.</summary>
+    internal bool MayEvict { get; set; }
+
+    /// <summary>The last command was a script with the flag `allow-oom`.</summary>
+    internal bool MayUseReserve { get; set; }
+
     /// <summary>Null unless the running command may block. In a transaction or script none may.</summary>
     public WaitRequest? Wait { get; set; }
 
     /// <summary>The next command names the same key and no other. The end of this one may then leave its collection open.</summary>
     public bool KeepsOpen { get; set; }
 
-    /// <summary>Null unless the running command is part of a run of data commands.</summary>
-    public ICommandRun? Run { get; set; }
+    /// <summary>The expiry times that the running command sets are held (<see cref="HeldExpiry"/>).</summary>
+    internal bool HoldsExpiry { get; set; }
 
     /// <summary>The last command has left a collection that can be kept once its version is known. See <see cref="NoteStored"/>.</summary>
     public bool HasUnstored => _kept is { StoredVersion: 0 };
 
     public ReadOnlySpan<byte> UnstoredKey => _kept!.Key.Span;
 
-    internal Collection? Kept => _kept;
-
-    internal ExpectedKeys Expected => field ??= new ExpectedKeys();
-
     /// <summary>Pages that no collection uses.</summary>
     internal Stack<Page> SparePages { get; } = [];
-
-    /// <summary>Those of the sorted set that was closed last. Another one may reuse their memory.</summary>
-    internal BranchRoutes? SpareRoutes { get; set; }
 
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
@@ -105,8 +120,34 @@ public sealed class Keyspace
     /// <summary>Does not see what the current command has done to an open collection.</summary>
     public StoredKey Find(ReadOnlySpan<byte> key) => Staged.Find(key);
 
-    /// <summary>A copy of a string in a rented buffer; empty if the key does not exist.</summary>
+    /// <summary>Gives a string that has pages its own length, in place of that of its head.</summary>
+    internal StoredKey Measure(ReadOnlySpan<byte> key, StoredKey stored) =>
+        stored.Tag == StringHead.Tag ? stored with { Length = new StoredString(this, key, stored).Length } : stored;
+
+    /// <summary>Appends a string. Returns false if the key is missing or has another type.</summary>
+    internal bool TryReadString(ReadOnlySpan<byte> key, ByteBuffer to)
+    {
+        int before = to.Length;
+        var stored = Staged.ReadIf(key, KeyType.String, to);
+        if (stored.Tag != StringHead.Tag) return stored is { Exists: true, Type: KeyType.String };
+        var text = new StoredString(this, key, stored);
+        to.Truncate(before);
+        Staged.UseMemory(text.Length);
+        text.Read(0, to.Reserve(text.Length));
+        Staged.UseMemory(-text.Length);
+        return true;
+    }
+
+    /// <summary>A copy of a string, or of a collection's head, in a rented buffer; empty if the key does not exist.</summary>
     public ByteBuffer ReadString(ReadOnlySpan<byte> key)
+    {
+        var buffer = RentBuffer();
+        if (!TryReadString(key, buffer)) Staged.TryRead(key, buffer);
+        return buffer;
+    }
+
+    /// <summary>A copy of what the key itself holds, which may be a head.</summary>
+    internal ByteBuffer ReadStored(ReadOnlySpan<byte> key)
     {
         var buffer = RentBuffer();
         Staged.TryRead(key, buffer);
@@ -116,23 +157,47 @@ public sealed class Keyspace
     /// <summary>Appends the value of a hash's field. The hash does not stay open, so a command may read very many.</summary>
     public bool TryReadField(ReadOnlySpan<byte> key, ReadOnlySpan<byte> field, ByteBuffer to)
     {
-        Scratch.Clear();
-        if (Staged.ReadIf(key, KeyType.Hash, Scratch).Type != KeyType.Hash) return false;
-        var hash = Create(KeyType.Hash);
-        hash.Load(Scratch.Span, expiresAt: 0);
+        if (Peek(key) is not { } hash) return false;
+        hash.Expiries.Expire();
         bool found = hash.Table.TryFind(field, out var entry);
         if (found) to.Append(entry.Value);
+        EndPeek(hash);
+        return found;
+    }
+
+    /// <summary>The key's own expiry time. A hash whose fields all expire may be stored with an earlier one.</summary>
+    public long ExpiryOf(ReadOnlySpan<byte> key, StoredKey stored)
+    {
+        if (stored.Tag != KeyTags.EndsWithFields || Peek(key) is not { } hash) return stored.ExpiresAt;
+        long at = hash.ExpiresAt;
+        EndPeek(hash);
+        return at;
+    }
+
+    /// <summary>Loads a hash that is not open, without expiring its fields. Nothing may be opened before <see cref="EndPeek"/>.</summary>
+    internal Collection? Peek(ReadOnlySpan<byte> key)
+    {
+        Scratch.Clear();
+        if (Staged.ReadIf(key, KeyType.Hash, Scratch) is not { Type: KeyType.Hash } stored) return null;
+        var hash = Create(KeyType.Hash);
+        hash.Key.Assign(key);
+        hash.Load(Scratch.Span, stored.ExpiresAt);
+        return hash;
+    }
+
+    internal void EndPeek(Collection hash)
+    {
+        if (hash.IsChanged) hash.Save();
         _open.RemoveAt(_open.Count - 1);
         hash.Reset();
         _spare.Push(hash);
-        return found;
     }
 
     /// <summary>Replaces whatever the key holds.</summary>
     public void SetString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0)
     {
         Release(key);
-        Staged.Put(key, value, tag: 0, expiresAt);
+        StoredString.Put(this, key, value, expiresAt, StoredString.SetPagesMax);
     }
 
     /// <summary>
@@ -150,7 +215,7 @@ public sealed class Keyspace
         Name(collection, key);
         if (stored.Exists) collection.Load(Scratch.Span, stored.ExpiresAt);
         collection.StoredVersion = stored.Version;
-        collection.Pages.ResumeRoutes();
+        collection.Expiries.Expire();
         return collection;
     }
 
@@ -184,20 +249,24 @@ public sealed class Keyspace
     public void Rename(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
         var stored = Staged.Find(from);
-        var value = ReadString(from);
+        if (TryCopyString(from, to, stored, deletes: true)) return;
+        var value = ReadStored(from);
         Release(to);
         Staged.Delete(from);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
+        Retime(to, stored.Tag, value.Span);
     }
 
     /// <summary>Copies a key that exists to another name, with its expiry.</summary>
     public void Copy(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
         var stored = Staged.Find(from);
-        var value = ReadString(from);
+        if (TryCopyString(from, to, stored, deletes: false)) return;
+        var value = ReadStored(from);
         Release(to);
         if (KeyTags.HasPages(stored.Tag)) PageRange.CopyPages(this, value.Span);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
+        Retime(to, stored.Tag, value.Span);
     }
 
     public void Notify(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) => Staged.Notify(kind, name, key);
@@ -239,6 +308,7 @@ public sealed class Keyspace
 
         _open.Clear();
         _byName.Clear();
+        if (_entryBytes > 0) Staged.UseMemory(-_entryBytes);
         (_firstNamed, _entryBytes) = (null, 0);
         if (_open.Capacity > 1024)
         {
@@ -253,7 +323,27 @@ public sealed class Keyspace
     internal void NoteEntry(long bytes)
     {
         Spend(1 + bytes / 256);
+        Staged.UseMemory(bytes);
         if ((_entryBytes += bytes) > EntryBytesMax) throw new CommandLimitException("ERR the command needs too much memory");
+    }
+
+    private void Retime(ReadOnlySpan<byte> renamed, byte tag, ReadOnlySpan<byte> head)
+    {
+        if (Collection.HasTrash(head)) Open(renamed, KeyTags.TypeOf(tag))!.Trash.Renamed();
+        if (!KeyTags.HasFieldExpiry(tag) || Peek(renamed) is not { } hash) return;
+        hash.Expiries.Renamed();
+        EndPeek(hash);
+    }
+
+    /// <summary>Returns false if the key has a head that can be used as it is.</summary>
+    private bool TryCopyString(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, StoredKey stored, bool deletes)
+    {
+        if (stored.Type != KeyType.String || (stored.Tag == StringHead.Tag && PagesStrings())) return false;
+        var value = ReadString(from);
+        Release(to);
+        if (deletes) Delete(from);
+        StoredString.Put(this, to, value.Span, stored.ExpiresAt, deletes ? StoredString.ChangedPagesMax : StoredString.SetPagesMax);
+        return true;
     }
 
     private bool TryReopen(Collection kept)
@@ -289,10 +379,8 @@ public sealed class Keyspace
     {
         if (FindOpen(key) is { } open) open.HasKey = false;
         var stored = Staged.Find(key);
-        if (!KeyTags.HasPages(stored.Tag)) return stored.Exists;
-        Scratch.Clear();
-        if (Staged.TryRead(key, Scratch)) PageRange.OfHead(Scratch.Span).Discard(Staged);
-        return true;
+        if (KeyTags.HasPages(stored.Tag)) Staged.DiscardPages(key);
+        return stored.Exists;
     }
 
     private void Name(Collection collection, ReadOnlySpan<byte> key)

@@ -13,5 +13,7 @@ public sealed class ReplyBuffer(Keyspace keys) : ByteBuffer
     {
         if (bytes > 2L * BytesMax || Length > BytesMax) throw TooLarge();
         keys.Spend(bytes / 64);
+        // The reply is copied once more, into its batch.
+        keys.Staged.UseMemory(2 * Math.Max(bytes - Capacity, Capacity));
     }
 }

@@ -1,7 +1,7 @@
 namespace Cluster.Commands;
 
-/// <summary>A circle or a box around a centre. Its measures are meters from the centre to the edge.</summary>
-internal readonly record struct GeoArea(GeoPoint Centre, bool IsBox, double HalfWidth, double HalfHeight)
+/// <summary>A circle, box or polygon around a centre. Its measures are meters from the centre to the edge.</summary>
+internal readonly record struct GeoArea(GeoPoint Centre, bool IsBox, double HalfWidth, double HalfHeight, GeoPolygon? Polygon = null)
 {
     public const int CellsMax = 9;
 
@@ -15,6 +15,7 @@ internal readonly record struct GeoArea(GeoPoint Centre, bool IsBox, double Half
     public bool Contains(GeoPoint point, out double meters)
     {
         meters = Centre.MetersTo(point);
+        if (Polygon is { } polygon) return polygon.Contains(point);
         if (!IsBox) return meters <= HalfWidth;
         return point.MetersToLatitude(Centre.Latitude) <= HalfHeight
             && point.MetersTo(Centre with { Latitude = point.Latitude }) <= HalfWidth;
@@ -23,11 +24,16 @@ internal readonly record struct GeoArea(GeoPoint Centre, bool IsBox, double Half
     /// <summary>Finds distinct cells that together cover the area. Returns their number.</summary>
     public int Cover(Span<GeoCell> cells)
     {
-        var (west, south, east, north) = Bounds();
+        var (west, south, east, north) = Polygon?.Bounds() ?? Bounds();
         var middle = GeoCell.Around(Centre, EstimateLevel());
-        bool reachesFurther = middle.Neighbour(0, 1).North < north || middle.Neighbour(0, -1).South > south
-            || middle.Neighbour(1, 0).East < east || middle.Neighbour(-1, 0).West > west;
-        if (reachesFurther && middle.Level > 1) middle = GeoCell.Around(Centre, middle.Level - 1);
+        // The estimate is at most one level off, except for a polygon, whose centre may lie anywhere.
+        for (bool mayWiden = true; mayWiden && middle.Level > 1; mayWiden = Polygon is not null)
+        {
+            bool reachesFurther = middle.Neighbour(0, 1).North < north || middle.Neighbour(0, -1).South > south
+                || middle.Neighbour(1, 0).East < east || middle.Neighbour(-1, 0).West > west;
+            if (!reachesFurther) break;
+            middle = GeoCell.Around(Centre, middle.Level - 1);
+        }
 
         int count = 0;
         foreach (var direction in Directions)

@@ -14,7 +14,8 @@ internal static class GeoCommands
     private const string AroundPoint = $"key longitude latitude radius {Unit} {With} {Order}";
     private const string AroundMember = $"key member radius {Unit} {With} {Order}";
     private const string Area =
-        $"<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius {Unit} | BYBOX width height {Unit}>";
+        $"<<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius {Unit} | BYBOX width height {Unit}> | "
+        + "BYPOLYGON num-vertices longitude latitude longitude latitude longitude latitude [longitude latitude ...]>";
 
     private static readonly KeyPositions KeyAndStore = new(1, 1, Finder: FindStoreKey);
 
@@ -25,10 +26,10 @@ internal static class GeoCommands
         new("geopos", -2, ReadOnly, OneKey, "key [member [member ...]]", "Returns the coordinates of members.", Positions),
         new("geohash", -2, ReadOnly, OneKey, "key [member [member ...]]", "Returns the standard geohashes of members.", Hashes),
         new("geodist", -4, ReadOnly, OneKey, $"key member1 member2 [{Unit}]", "Returns the distance between two members.", Distance),
-        new("geosearch", -7, ReadOnly, OneKey, $"key {Area} {Order} {With}", "Returns the members in a circle or box.",
+        new("geosearch", -7, ReadOnly, OneKey, $"key {Area} {Order} {With}", "Returns the members in a circle, box or polygon.",
             (ref call) => GeoSearch.Run(ref call, GeoForm.Search, mayStore: false)),
         new("geosearchstore", -8, Write, TwoKeys, $"destination source {Area} {Order} [STOREDIST]",
-            "Stores the members in a circle or box.", (ref call) => GeoSearch.Run(ref call, GeoForm.Search, mayStore: true)),
+            "Stores the members in a circle, box or polygon.", (ref call) => GeoSearch.Run(ref call, GeoForm.Search, mayStore: true)),
         new("georadius", -6, Write, KeyAndStore, $"{AroundPoint} {Store}", "Returns or stores the members around a place.",
             (ref call) => GeoSearch.Run(ref call, GeoForm.AroundPoint, mayStore: true)),
         new("georadius_ro", -6, ReadOnly, OneKey, AroundPoint, "Returns the members around a place.",

@@ -57,9 +57,9 @@ internal struct GeoQuery(GeoForm form, bool mayStore, SortedSet set)
             return call.Fail($"ERR {subject} is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
         }
 
-        if (form == GeoForm.Search && !_isFromMember && !_isFromPoint)
+        if (form == GeoForm.Search && !_isFromMember && !_isFromPoint && Area.Polygon is null)
             return call.Fail($"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {call.Arguments.Text(0)}");
-        if (form == GeoForm.Search && !_isByRadius && !Area.IsBox)
+        if (form == GeoForm.Search && !_isByRadius && !Area.IsBox && Area.Polygon is null)
             return call.Fail($"ERR exactly one of BYRADIUS and BYBOX can be specified for {call.Arguments.Text(0)}");
         return !TakesAny || Count > 0 || call.Fail("ERR the ANY argument requires COUNT argument"u8);
     }
@@ -83,12 +83,29 @@ internal struct GeoQuery(GeoForm form, bool mayStore, SortedSet set)
 
     private bool TryParseSearchOption(ref CommandCall call, ref int i)
     {
+        if (mayStore && call.Is(i, "STOREDIST"u8)) return StoresDistance = true;
+        if (Area.Polygon is not null) return call.FailSyntax();
         if (!_isFromPoint && Takes(call, ref i, "FROMMEMBER"u8, 1)) return TryFromMember(ref call, i);
         if (!_isFromMember && Takes(call, ref i, "FROMLONLAT"u8, 2)) return TryFromPoint(ref call, i - 1);
         if (!Area.IsBox && Takes(call, ref i, "BYRADIUS"u8, 2)) return TryRadius(ref call, i - 1);
         if (!_isByRadius && Takes(call, ref i, "BYBOX"u8, 3)) return TryBox(ref call, i - 2);
-        if (!mayStore || !call.Is(i, "STOREDIST"u8)) return call.FailSyntax();
-        StoresDistance = true;
+        bool hasArea = _isFromMember || _isFromPoint || _isByRadius || Area.IsBox;
+        return !hasArea && Takes(call, ref i, "BYPOLYGON"u8, 1) ? TryPolygon(ref call, ref i) : call.FailSyntax();
+    }
+
+    private bool TryPolygon(ref CommandCall call, ref int i)
+    {
+        if (!call.TryInteger(i, out long corners, "ERR invalid number of vertices"u8)) return false;
+        if (corners < 3 || corners > (call.Count - i - 1) / 2) return call.Fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"u8);
+        var polygon = new GeoPolygon(call.Keys.RentBuffer());
+        for (; corners > 0; corners--, i += 2)
+        {
+            call.Keys.Spend(4);
+            if (!call.TryPoint(i + 1, out var corner)) return false;
+            polygon.Add(corner);
+        }
+
+        (Area, UnitMeters) = (polygon.ToArea(), 1);
         return true;
     }
 

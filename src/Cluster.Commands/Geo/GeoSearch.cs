@@ -40,7 +40,7 @@ internal static class GeoSearch
             while (wanted > 0 && elements.MoveNext() && elements.Current.Score < end)
             {
                 var element = elements.Current;
-                keys.Spend(2);
+                keys.Spend(2 + (query.Area.Polygon?.Corners.Length ?? 0) / 32);
                 if (!query.Area.Contains(GeoPoint.OfScore(element.Score), out double meters)) continue;
                 var match = new Match(meters, element.Score, members.Length, element.Member.Length);
                 matches.Append(MemoryMarshal.AsBytes(new ReadOnlySpan<Match>(in match)));

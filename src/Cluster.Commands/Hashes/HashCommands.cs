@@ -8,15 +8,15 @@ internal static class HashCommands
 {
     public static readonly DataCommand[] All =
     [
-        new("hset", -4, FastWrite, OneKey, "key field value [field value ...]", "Sets fields of a hash.", Set),
-        new("hmset", -4, FastWrite, OneKey, "key field value [field value ...]", "Like HSET, but replies OK.", SetMany),
-        new("hsetnx", 4, FastWrite, OneKey, "key field value", "Sets a field unless it exists.", SetIfAbsent),
+        new("hset", -4, FastWrite | Combinable, OneKey, "key field value [field value ...]", "Sets fields of a hash.", Set),
+        new("hmset", -4, FastWrite | Combinable, OneKey, "key field value [field value ...]", "Like HSET, but replies OK.", SetMany),
+        new("hsetnx", 4, FastWrite | Combinable, OneKey, "key field value", "Sets a field unless it exists.", SetIfAbsent),
         new("hget", 3, FastRead, OneKey, "key field", "Returns the value of a field.", Get),
         new("hmget", -3, FastRead, OneKey, "key field [field ...]", "Returns the values of fields.", GetMany),
         new("hexists", 3, FastRead, OneKey, "key field", "Tells whether a field exists.", Exists),
         new("hstrlen", 3, FastRead, OneKey, "key field", "Returns the length of a field's value.", ValueLength),
-        new("hdel", -3, FastWrite, OneKey, "key field [field ...]", "Deletes fields of a hash.", Delete),
-        new("hincrby", 4, FastWrite, OneKey, "key field increment", "Adds an integer to a field.", Increment),
+        new("hdel", -3, FastWrite | Removes, OneKey, "key field [field ...]", "Deletes fields of a hash.", Delete),
+        new("hincrby", 4, FastWrite | Combinable, OneKey, "key field increment", "Adds an integer to a field.", Increment),
         new("hincrbyfloat", 4, FastWrite, OneKey, "key field increment", "Adds a decimal number to a field.", IncrementFloat),
         new("hlen", 2, FastRead, OneKey, "key", "Counts the fields of a hash.", Length),
         new("hgetall", 2, ReadOnly, OneKey, "key", "Returns all fields and values of a hash.", GetAll),
@@ -24,7 +24,7 @@ internal static class HashCommands
         new("hvals", 2, ReadOnly, OneKey, "key", "Returns all values of a hash.", Values),
         new("hrandfield", -2, ReadOnly, OneKey, "key [count [WITHVALUES]]", "Returns random fields of a hash.",
             (ref call) => RandomEntries.Reply(ref call, KeyType.Hash)),
-        new("hscan", -3, ReadOnly, OneKey, TableScan.Syntax, "Iterates over the fields and values of a hash.",
+        new("hscan", -3, ReadOnly, OneKey, TableScan.Syntax + " [NOVALUES]", "Iterates over the fields and values of a hash.",
             (ref call) => TableScan.Reply(ref call, KeyType.Hash)),
     ];
 
@@ -45,8 +45,8 @@ internal static class HashCommands
         if (!call.TryOpen(1, KeyType.Hash, out var hash)) return false;
         for (int i = 2; i < call.Count; i += 2)
         {
-            hash.Table.LookAhead(call.Arguments, i, first: 2, stride: 2);
             if (hash.Table.Set(call[i], call[i + 1])) added++;
+            else hash.Expiries.Set(call[i], at: 0);
         }
 
         call.Keys.Notify(KeyEvent.Hash, "hset"u8, call[1]);
@@ -70,17 +70,16 @@ internal static class HashCommands
     {
         if (!call.TryOpen(1, KeyType.Hash, out var hash)) return;
         call.Reply.ArrayHeader(call.Count - 2);
-        for (int i = 2; i < call.Count; i++)
-        {
-            hash.Table.LookAhead(call.Arguments, i, first: 2);
-            ReplyValue(ref call, hash, i);
-        }
+        for (int i = 2; i < call.Count; i++) ReplyValue(ref call, hash, i);
     }
 
-    private static void ReplyValue(ref CommandCall call, Collection hash, int field)
+    /// <summary>Returns false if there is no such field.</summary>
+    public static bool ReplyValue(ref CommandCall call, Collection hash, int field)
     {
-        if (hash.Table.TryFind(call[field], out var entry)) call.Reply.Bulk(entry.Value);
+        bool found = hash.Table.TryFind(call[field], out var entry);
+        if (found) call.Reply.Bulk(entry.Value);
         else call.Reply.Nil();
+        return found;
     }
 
     private static void Exists(ref CommandCall call)

@@ -12,7 +12,8 @@ internal static class HyperLogLogCommands
     public static readonly DataCommand[] All =
     [
         new("pfadd", -2, FastWrite, OneKey, "key [element ...]", "Adds elements to a HyperLogLog.", Add),
-        new("pfcount", -2, ReadOnly, AllKeys, "key [key ...]", "Estimates the number of distinct elements in HyperLogLogs.", Count),
+        new("pfcount", -2, ReadOnly | PausedAsWrite, AllKeys, "key [key ...]",
+            "Estimates the number of distinct elements in HyperLogLogs.", Count),
         new("pfmerge", -2, Write, AllKeys, "destkey [sourcekey ...]", "Adds HyperLogLogs to the first one.", Merge),
         new("pfdebug", 3, Write | Admin, new KeyPositions(2, 2), "<ENCODING | GETREG | TODENSE> key",
             "Shows how a HyperLogLog is stored, or makes it dense.", Debug),
@@ -23,23 +24,24 @@ internal static class HyperLogLogCommands
         var value = call.Keys.RentBuffer();
         if (!TryRead(ref call, 1, value)) return;
         bool isDense = HyperLogLogFormat.IsDense(value.Span), isChanged = value.Length == 0;
+        var text = new StoredString(call.Keys, call[1]);
         var registers = isDense ? default : NewRegisters(call.Keys);
         if (!isDense && !TryMerge(ref call, value, registers)) return;
         for (int i = 2; i < call.Count; i++)
         {
             call.Keys.Spend(1 + call[i].Length / 256);
             var (index, rank) = HyperLogLog.Observe(call[i]);
-            if (isDense) isChanged |= HyperLogLogFormat.RaiseDense(value.Span, index, rank);
+            if (isDense) isChanged |= HyperLogLogFormat.RaiseDense(value.Span, index, rank, ref text);
             else if (registers[index] < rank) (registers[index], isChanged) = (rank, true);
         }
 
-        if (isChanged)
+        if (isChanged && !isDense)
         {
-            if (!isDense) HyperLogLogFormat.Write(registers, mustBeDense: false, value);
+            HyperLogLogFormat.Write(registers, mustBeDense: false, value);
             Store(ref call, 1, value);
-            call.Keys.Notify(KeyEvent.String, "pfadd"u8, call[1]);
         }
 
+        if (isChanged) call.Keys.Notify(KeyEvent.String, "pfadd"u8, call[1]);
         call.Reply.Integer(isChanged ? 1 : 0);
     }
 
@@ -118,7 +120,7 @@ internal static class HyperLogLogCommands
     private static bool TryRead(ref CommandCall call, int index, ByteBuffer value)
     {
         value.Clear();
-        return call.TryFindString(index, out _) && (!call.Keys.Staged.TryRead(call[index], value)
+        return call.TryFindString(index, out _) && (!call.Keys.TryReadString(call[index], value)
             || HyperLogLogFormat.HasValidHeader(value.Span) || call.Fail("WRONGTYPE Key is not a valid HyperLogLog string value."u8));
     }
 

@@ -29,14 +29,18 @@ internal static class HyperLogLogFormat
     /// <summary>The count that Redis has cached in the header. Negative if there is none.</summary>
     public static long CachedCount(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64LittleEndian(value[CountAt..]);
 
-    /// <summary>Raises a register of a dense value. Returns false if it was as high already.</summary>
-    public static bool RaiseDense(Span<byte> value, int index, byte rank)
+    /// <summary>Raises a register of a dense value, in its copy and where it is stored. Returns false if it was as high already.</summary>
+    public static bool RaiseDense(scoped Span<byte> value, int index, byte rank, ref StoredString stored)
     {
-        var group = value.Slice(HeaderBytes + index / 4 * 3, 3);
+        int at = HeaderBytes + index / 4 * 3;
+        var group = value.Slice(at, 3);
         int shift = index % 4 * RegisterBits, bits = ReadGroup(group);
         if ((bits >> shift & RegisterMask) >= rank) return false;
         WriteGroup(group, (bits & ~(RegisterMask << shift)) | rank << shift);
+        stored.Write(at, group);
+        if (CachedCount(value) < 0) return true;
         DropCount(value);
+        stored.Write(0, value[..HeaderBytes]);
         return true;
     }
 

@@ -3,7 +3,7 @@ using static Cluster.Commands.KeyPositions;
 
 namespace Cluster.Commands;
 
-/// <summary>Commands on keys of any type. There is one database, with the index 0.</summary>
+/// <summary>Commands on keys of any type.</summary>
 internal static class GenericCommands
 {
     public static readonly DataCommand[] All =
@@ -12,13 +12,28 @@ internal static class GenericCommands
         new("rename", 3, Write, TwoKeys, "key newkey", "Renames a key within its shard.", Rename),
         new("renamenx", 3, FastWrite, TwoKeys, "key newkey", "Renames a key within its shard, unless the new name exists.", RenameIfFree),
         new("copy", -3, Write, TwoKeys, "source destination [DB destination-db] [REPLACE]", "Copies a key within its shard.", Copy),
-        new("move", 3, FastWrite, OneKey, "key db", "Always fails, because there is only one database.", Move),
-        new("swapdb", 3, FastWrite | Dangerous, NoKey, "index1 index2", "Accepts database 0, the only one.", SwapDatabases),
+        new("move", 3, FastWrite, OneKey, "key db", "Moves a key to another database within its shard.", Move),
+        new("swapdb", 3, FastWrite | Dangerous | Removes, NoKey, "index1 index2", "Exchanges two databases of one shard.", SwapDatabases),
     ];
 
     private static ReadOnlySpan<byte> NoSuchDatabase => "ERR DB index is out of range"u8;
 
     private static ReadOnlySpan<byte> SameObject => "ERR source and destination objects are the same"u8;
+
+    /// <summary>For scripts. The choice ends with the script.</summary>
+    public static void Select(ref CommandCall call)
+    {
+        if (!TryDatabase(ref call, 1, out int database)) return;
+        var keys = call.Keys.Staged;
+        if (!Databases.IsIn(database, keys.Shard))
+        {
+            call.Fail($"CROSSSLOT database {database} is in another shard than the script's keys");
+            return;
+        }
+
+        keys.Database = database;
+        call.Reply.Ok();
+    }
 
     private static void Type(ref CommandCall call)
     {
@@ -52,47 +67,81 @@ internal static class GenericCommands
 
     private static void Copy(ref CommandCall call)
     {
-        if (!TryParseCopy(ref call, out bool replaces)) return;
-        bool copies = call.Keys.Find(call[1]).Exists && (replaces || !call.Keys.Find(call[2]).Exists);
+        if (!TryParseCopy(ref call, out bool replaces, out int database) || !TryTarget(ref call, database, 2)) return;
+        var target = call.Keys.Staged.NameIn(database, call[2], call.Keys.RentBuffer());
+        bool copies = call.Keys.Find(call[1]).Exists && (replaces || !call.Keys.Find(target).Exists);
         if (copies)
         {
-            call.Keys.Copy(call[1], call[2]);
-            call.Keys.Notify(KeyEvent.Generic, "copy_to"u8, call[2]);
+            call.Keys.Copy(call[1], target);
+            call.Keys.Notify(KeyEvent.Generic, "copy_to"u8, target);
         }
 
         call.Reply.Integer(copies ? 1 : 0);
     }
 
-    private static bool TryParseCopy(ref CommandCall call, out bool replaces)
+    private static bool TryParseCopy(ref CommandCall call, out bool replaces, out int database)
     {
-        replaces = false;
+        (replaces, database) = (false, call.Keys.Staged.Database);
         for (int i = 3; i < call.Count; i++)
         {
             if (call.Is(i, "REPLACE"u8)) replaces = true;
             else if (!call.Is(i, "DB"u8) || i + 1 == call.Count) return call.FailSyntax();
-            else if (!TryDatabase(ref call, ++i)) return false;
+            else if (!TryDatabase(ref call, ++i, out database)) return false;
         }
 
-        return !call[1].SequenceEqual(call[2]) || call.Fail(SameObject);
+        return true;
     }
 
     private static void Move(ref CommandCall call)
     {
-        if (TryDatabase(ref call, 2)) call.Fail(SameObject);
+        if (!TryDatabase(ref call, 2, out int database) || !TryTarget(ref call, database, 1)) return;
+        var target = call.Keys.Staged.NameIn(database, call[1], call.Keys.RentBuffer());
+        bool moves = call.Keys.Find(call[1]).Exists && !call.Keys.Find(target).Exists;
+        if (moves)
+        {
+            call.Keys.Rename(call[1], target);
+            call.Keys.Notify(KeyEvent.Generic, "move_from"u8, call[1]);
+            call.Keys.Notify(KeyEvent.Generic, "move_to"u8, target);
+        }
+
+        call.Reply.Integer(moves ? 1 : 0);
     }
 
-    private static bool TryDatabase(ref CommandCall call, int index)
+    /// <summary>The target must be another key of this shard.</summary>
+    private static bool TryTarget(ref CommandCall call, int database, int index)
     {
-        if (!call.TryInteger(index, out long database)) return false;
-        if (database != (int)database) return call.Fail("ERR value is out of range, value must between -2147483648 and 2147483647"u8);
-        return database == 0 || call.Fail(NoSuchDatabase);
+        var keys = call.Keys.Staged;
+        if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
+        return Databases.ShardOf(database, call[index], keys.Shards) == keys.Shard
+            || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or cluster.shards = 1"u8);
     }
+
+    private static bool TryDatabase(ref CommandCall call, int index, out int database)
+    {
+        bool isInteger = call.TryInteger(index, out long number);
+        database = (int)number;
+        if (!isInteger) return false;
+        if (number != database) return call.Fail("ERR value is out of range, value must between -2147483648 and 2147483647"u8);
+        return Exists(call.Keys, database) || call.Fail(NoSuchDatabase);
+    }
+
+    private static bool Exists(Keyspace keys, long database) =>
+        database == 0 || (database is > 0 and < Databases.Count && keys.AllowsLevel7());
 
     private static void SwapDatabases(ref CommandCall call)
     {
+        var keys = call.Keys.Staged;
         if (!StrictInteger.TryParse(call[1], out long first) || first != (int)first) call.Fail("ERR invalid first DB index"u8);
         else if (!StrictInteger.TryParse(call[2], out long second) || second != (int)second) call.Fail("ERR invalid second DB index"u8);
-        else if (first != 0 || second != 0) call.Fail(NoSuchDatabase);
-        else call.Reply.Ok();
+        else if (!Exists(call.Keys, first) || !Exists(call.Keys, second)) call.Fail(NoSuchDatabase);
+        else if (first != second && !(IsWhole(first) && IsWhole(second)))
+            call.Fail("CROSSSLOT both databases must be whole in the command's shard: database 0 is so only with cluster.shards = 1"u8);
+        else
+        {
+            if (first != second) keys.SwapDatabases((int)first, (int)second);
+            call.Reply.Ok();
+        }
+
+        bool IsWhole(long database) => Databases.OnlyShardOf((int)database, keys.Shards) == keys.Shard;
     }
 }

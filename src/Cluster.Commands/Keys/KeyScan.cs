@@ -10,6 +10,9 @@ public readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, Ke
 {
     public const ulong CursorMax = (1UL << 53) - 1;
 
+    /// <summary>The hash slot that CLUSTERSCAN is limited to.</summary>
+    public int? Slot { get; init; }
+
     public static ReadOnlySpan<byte> InvalidCursor => "ERR invalid cursor"u8;
 
     /// <summary>Returns the error, or nothing.</summary>
@@ -23,6 +26,12 @@ public readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, Ke
             if (i + 1 == arguments.Count) return "ERR syntax error"u8;
             if (arguments.Is(i, "MATCH"u8)) scan = scan with { PatternAt = i + 1 };
             else if (arguments.Is(i, "TYPE"u8)) scan = scan.WithType(arguments[i + 1]);
+            else if (arguments.Is(i, "SLOT"u8) && arguments.Is(0, "CLUSTERSCAN"u8))
+            {
+                if (!StrictInteger.TryParse(arguments[i + 1], out long slot) || slot is < 0 or >= HashSlot.Count)
+                    return "ERR Invalid or out of range slot"u8;
+                scan = scan with { Slot = (int)slot };
+            }
             else if (!arguments.Is(i, "COUNT"u8)) return "ERR syntax error"u8;
             else if (!StrictInteger.TryParse(arguments[i + 1], out long count)) return CommandCall.NotAnInteger;
             else if (count < 1) return "ERR syntax error"u8;

@@ -6,8 +6,8 @@ namespace Cluster.Commands;
 /// <summary>OBJECT and MEMORY USAGE: how a key is stored, in the terms of Redis.</summary>
 public static class ObjectCommands
 {
-    /// <summary>About the bytes of a directory entry.</summary>
-    private const int EntryBytes = 35;
+    /// <summary>As `maxmemory` counts a key, apart from its name and value.</summary>
+    private static readonly int EntryBytes = DataSize.EntryBytes + KeyOperationFormat.HeaderBytes(false);
 
     private const int SampledPages = 256;
     private const int EmbeddedStringBytesMax = 44;
@@ -34,8 +34,8 @@ public static class ObjectCommands
         else if (isHelp) Help(ref call);
         else if (call.Keys.Find(call[2]) is not { Exists: true } key) call.Reply.Nil();
         else if (call.Is(1, "ENCODING"u8)) call.Reply.Bulk(EncodingOf(call.Keys, call[2], key));
-        else if (call.Is(1, "FREQ"u8)) call.Fail("ERR An LFU maxmemory policy is not selected, access frequency not tracked."u8);
-        else call.Reply.Integer(call.Is(1, "REFCOUNT"u8) ? 1 : 0);
+        else if (call.Is(1, "FREQ"u8)) call.Reply.Integer(call.Keys.Staged.HeatOf(call[2]).Frequency);
+        else call.Reply.Integer(call.Is(1, "REFCOUNT"u8) ? 1 : call.Keys.Staged.HeatOf(call[2]).IdleSeconds);
     }
 
     private static void Help(ref CommandCall call)
@@ -43,8 +43,8 @@ public static class ObjectCommands
         call.Reply.ArrayHeader(6);
         call.Reply.Simple("OBJECT <subcommand> [argument ...], with one of these subcommands:"u8);
         call.Reply.Simple("ENCODING <key>: the encoding of Redis that is nearest to how the key is stored."u8);
-        call.Reply.Simple("FREQ <key>: an error, because no key is ever evicted."u8);
-        call.Reply.Simple("IDLETIME <key>: 0, because reads leave no trace."u8);
+        call.Reply.Simple("FREQ <key>: the logarithmic counter of its uses."u8);
+        call.Reply.Simple("IDLETIME <key>: the seconds since its last use."u8);
         call.Reply.Simple("REFCOUNT <key>: 1, because keys share no values."u8);
         call.Reply.Simple("HELP"u8);
     }
@@ -54,7 +54,7 @@ public static class ObjectCommands
         if (key.Type == KeyType.Stream) return "stream"u8;
         if (key.Type == KeyType.String)
         {
-            if (key.Length > EmbeddedStringBytesMax) return "raw"u8;
+            if (key.Length > EmbeddedStringBytesMax || KeyTags.HasPages(key.Tag)) return "raw"u8;
             return StrictInteger.TryParse(keys.ReadString(name).Span, out _) ? "int"u8 : "embstr"u8;
         }
 
@@ -86,7 +86,7 @@ public static class ObjectCommands
         }
 
         long bytes = EntryBytes + call[2].Length + key.Length;
-        if (KeyTags.HasPages(key.Tag)) bytes += BytesOfPages(call.Keys, PageRange.OfHead(call.Keys.ReadString(call[2]).Span), isExact);
+        if (KeyTags.HasPages(key.Tag)) bytes += BytesOfPages(call.Keys, PageRange.OfHead(call.Keys.ReadStored(call[2]).Span), isExact);
         call.Reply.Integer(bytes);
     }
 
@@ -111,6 +111,7 @@ public static class ObjectCommands
         long step = isExact ? 1 : Math.Max(1, pages.Count / SampledPages), bytes = 0;
         for (long i = 0; i < pages.Count; i += step)
             if (keys.Find(pages.KeyAt(i).Span) is { Exists: true } page) bytes += EntryBytes + PageKey.Bytes + page.Length;
-        return bytes * step;
+        // The first page may be the base of a string, which is no sample of the others.
+        return bytes * step - (step - 1) * keys.Find(pages.KeyAt(0).Span).Length;
     }
 }

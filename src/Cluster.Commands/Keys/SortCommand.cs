@@ -119,6 +119,6 @@ internal ref struct SortCommand
         }
 
         if (hasField) return _keys.TryReadField(_name.Span, rest[(arrow + 2)..], _found);
-        return _keys.Find(_name.Span).Type == KeyType.String && _keys.Staged.TryRead(_name.Span, _found);
+        return _keys.TryReadString(_name.Span, _found);
     }
 }

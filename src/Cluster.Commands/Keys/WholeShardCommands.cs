@@ -4,8 +4,8 @@ using static Cluster.Commands.KeyPositions;
 namespace Cluster.Commands;
 
 /// <summary>
-/// The commands on all keys, as transactions and scripts run them. These see one shard, so they need a cluster that has no other.
-/// Outside them a connection sends such a command to every shard.
+/// The commands on all keys, as transactions and scripts run them. These see one shard, so it must have the whole database.
+/// Outside them a connection sends such a command to every shard of the database.
 /// </summary>
 public static class WholeShardCommands
 {
@@ -27,10 +27,10 @@ public static class WholeShardCommands
     public static readonly DataCommand RandomKey = new("randomkey", 1, ReadOnly | AllShards, NoKey, "", "Returns a random key.", Pick);
 
     public static readonly DataCommand FlushAll = new(
-        "flushall", -1, Write | AllShards | Dangerous, NoKey, "[ASYNC | SYNC]", "Deletes all keys, shard by shard.", Flush);
+        "flushall", -1, Write | AllShards | Dangerous | Removes, NoKey, "[ASYNC | SYNC]", "Deletes all keys, shard by shard.", Flush);
 
     public static readonly DataCommand FlushDatabase = new(
-        "flushdb", -1, Write | AllShards | Dangerous, NoKey, "[ASYNC | SYNC]", "The same as FLUSHALL.", Flush);
+        "flushdb", -1, Write | AllShards | Dangerous | Removes, NoKey, "[ASYNC | SYNC]", "Deletes the keys of the database.", Flush);
 
     public static readonly DataCommand[] All =
     [
@@ -42,6 +42,7 @@ public static class WholeShardCommands
         arguments.Count == 1 || (arguments.Count == 2 && (arguments.Is(1, "ASYNC"u8) || arguments.Is(1, "SYNC"u8)));
 
     private static bool TryOnlyShard(ref CommandCall call) => call.Keys.Staged.Shards == 1
+        || (!call.Is(0, "FLUSHALL"u8) && Databases.OnlyShardOf(call.Keys.Staged.Database, call.Keys.Staged.Shards) is not null)
         || call.Fail($"ERR '{call.Name}' concerns all shards: a script can call it only with cluster.shards = 1");
 
     private static void Count(ref CommandCall call)
@@ -123,15 +124,22 @@ public static class WholeShardCommands
     private static void Flush(ref CommandCall call)
     {
         if (!(IsValidFlush(call.Arguments) || call.FailSyntax()) || !TryOnlyShard(ref call)) return;
-        var names = call.Keys.RentBuffer();
-        ulong cursor = 0;
-        do
+        var (keys, names, selected) = (call.Keys.Staged, call.Keys.RentBuffer(), call.Keys.Staged.Database);
+        for (int database = 0; database < Databases.Count; database++)
         {
-            cursor = call.Keys.Staged.ScanKeys(cursor, KeysPerStep, type: null, names, deletesExpired: true);
-            for (int at = 0; at < names.Length;) call.Keys.Delete(NameAt(names, ref at));
+            if (database != selected && !call.Is(0, "FLUSHALL"u8)) continue;
+            keys.Database = database;
+            ulong cursor = 0;
+            do
+            {
+                cursor = keys.ScanKeys(cursor, KeysPerStep, type: null, names, deletesExpired: true);
+                for (int at = 0; at < names.Length;) call.Keys.Delete(NameAt(names, ref at));
+            }
+            while (cursor != 0);
         }
-        while (cursor != 0);
-        call.Keys.Staged.NotifyFlushed();
+
+        keys.Database = selected;
+        keys.NotifyFlushed();
         call.Reply.Ok();
     }
 

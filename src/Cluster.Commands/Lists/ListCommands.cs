@@ -15,29 +15,31 @@ internal static class ListCommands
 
     public static readonly DataCommand[] All =
     [
-        new("lpush", -3, FastWrite, OneKey, Elements, "Adds elements at the left end of a list.", ListEnds.PushLeft),
-        new("rpush", -3, FastWrite, OneKey, Elements, "Adds elements at the right end of a list.", ListEnds.PushRight),
-        new("lpushx", -3, FastWrite, OneKey, Elements, "Like LPUSH, but only if the list exists.", ListEnds.PushLeftIfExists),
-        new("rpushx", -3, FastWrite, OneKey, Elements, "Like RPUSH, but only if the list exists.", ListEnds.PushRightIfExists),
-        new("lpop", -2, FastWrite, OneKey, "key [count]", "Takes elements from the left end of a list.", ListEnds.PopLeft),
-        new("rpop", -2, FastWrite, OneKey, "key [count]", "Takes elements from the right end of a list.", ListEnds.PopRight),
-        new("lmpop", -4, Write, Counted(1), FromMany, "Takes elements from the first list that exists.", ListEnds.PopMany),
-        new("lmove", 5, Write, TwoKeys, Moving, "Moves an element from an end of one list to an end of another.", ListEnds.Move),
-        new("rpoplpush", 3, Write, TwoKeys, "source destination", "The same as LMOVE with RIGHT LEFT.", ListEnds.Rotate),
-        new("blpop", -3, Waits, BeforeTimeout, "key [key ...] timeout", "Like LPOP on the first list that exists, but waits for one.",
-            ListEnds.PopLeftOrWait),
-        new("brpop", -3, Waits, BeforeTimeout, "key [key ...] timeout", "Like RPOP on the first list that exists, but waits for one.",
-            ListEnds.PopRightOrWait),
-        new("blmpop", -5, Waits, Counted(2), "timeout " + FromMany, "Like LMPOP, but waits for an element.", ListEnds.PopManyOrWait),
-        new("blmove", 6, Waits, TwoKeys, Moving + " timeout", "Like LMOVE, but waits for an element.", ListEnds.MoveOrWait),
-        new("brpoplpush", 4, Waits, TwoKeys, "source destination timeout", "The same as BLMOVE with RIGHT LEFT.", ListEnds.RotateOrWait),
+        new("lpush", -3, FastWrite | Combinable, OneKey, Elements, "Adds elements at the left end of a list.", ListEnds.PushLeft),
+        new("rpush", -3, FastWrite | Combinable, OneKey, Elements, "Adds elements at the right end of a list.", ListEnds.PushRight),
+        new("lpushx", -3, FastWrite | Combinable, OneKey, Elements, "Like LPUSH, but only if the list exists.", ListEnds.PushLeftIfExists),
+        new("rpushx", -3, FastWrite | Combinable, OneKey, Elements, "Like RPUSH, but only if the list exists.", ListEnds.PushRightIfExists),
+        new("lpop", -2, FastWrite | Removes, OneKey, "key [count]", "Takes elements from the left end of a list.", ListEnds.PopLeft),
+        new("rpop", -2, FastWrite | Removes, OneKey, "key [count]", "Takes elements from the right end of a list.", ListEnds.PopRight),
+        new("lmpop", -4, Write | Removes, Counted(1), FromMany, "Takes elements from the first list that exists.", ListEnds.PopMany),
+        new("lmove", 5, Write | Moves, TwoKeys, Moving, "Moves an element from an end of one list to an end of another.", ListEnds.Move),
+        new("rpoplpush", 3, Write | Moves, TwoKeys, "source destination", "The same as LMOVE with RIGHT LEFT.", ListEnds.Rotate),
+        new("blpop", -3, Waits | Removes, BeforeTimeout, "key [key ...] timeout",
+            "Like LPOP on the first list that exists, but waits for one.", ListEnds.PopLeftOrWait),
+        new("brpop", -3, Waits | Removes, BeforeTimeout, "key [key ...] timeout",
+            "Like RPOP on the first list that exists, but waits for one.", ListEnds.PopRightOrWait),
+        new("blmpop", -5, Waits | Removes, Counted(2), "timeout " + FromMany, "Like LMPOP, but waits for an element.",
+            ListEnds.PopManyOrWait),
+        new("blmove", 6, Waits | Moves, TwoKeys, Moving + " timeout", "Like LMOVE, but waits for an element.", ListEnds.MoveOrWait),
+        new("brpoplpush", 4, Waits | Moves, TwoKeys, "source destination timeout", "The same as BLMOVE with RIGHT LEFT.",
+            ListEnds.RotateOrWait),
         new("llen", 2, FastRead, OneKey, "key", "Counts the elements of a list.", Length),
         new("lindex", 3, ReadOnly, OneKey, "key index", "Returns the element at an index.", Index),
         new("lrange", 4, ReadOnly, OneKey, "key start stop", "Returns a range of a list.", Range),
         new("lset", 4, Write, OneKey, "key index element", "Replaces the element at an index.", Set),
-        new("ltrim", 4, Write, OneKey, "key start stop", "Removes the elements outside a range.", Trim),
+        new("ltrim", 4, Write | Removes, OneKey, "key start stop", "Removes the elements outside a range.", Trim),
         new("linsert", 5, Write, OneKey, "key <BEFORE | AFTER> pivot element", "Adds an element next to another.", ListSearch.Insert),
-        new("lrem", 4, Write, OneKey, "key count element", "Removes occurrences of an element.", ListSearch.Remove),
+        new("lrem", 4, Write | Removes, OneKey, "key count element", "Removes occurrences of an element.", ListSearch.Remove),
         new("lpos", -3, ReadOnly, OneKey, "key element [RANK rank] [COUNT num-matches] [MAXLEN len]", "Returns the indexes of an element.",
             ListSearch.Position),
     ];
@@ -92,7 +94,7 @@ internal static class ListCommands
         call.Keys.Notify(KeyEvent.List, "ltrim"u8, call[1]);
         var tree = list.Tree;
         long removed = tree.Count - count;
-        if (removed < RemovedForCopyMin || removed < 16 * count)
+        if (removed < RemovedForCopyMin || removed < 16 * count || (list.Trash.Takes(removed) && !IsSmall(tree, first, count)))
         {
             tree.RemoveRange(first + count, removed - first);
             tree.RemoveRange(0, first);
@@ -103,6 +105,15 @@ internal static class ListCommands
         var kept = call.Keys.Create(KeyType.List);
         foreach (var entry in tree.Read(first, count)) kept.Tree.InsertAt(kept.Tree.Count, entry.Value);
         call.Keys.Store(call[1], kept, list.ExpiresAt);
+    }
+
+    /// <summary>Whether a copy of the range is cheaper than leaving the rest to the trash, which reads what it frees.</summary>
+    private static bool IsSmall(Tree list, long first, long count)
+    {
+        if (count > RemovedForCopyMin) return false;
+        long bytes = 0;
+        foreach (var entry in list.Read(first, count)) bytes += entry.ValueLength;
+        return bytes <= 64 << 10;
     }
 
     /// <summary>A negative index counts from the right end. Returns false if the list has no such element.</summary>

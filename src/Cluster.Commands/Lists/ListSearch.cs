@@ -41,11 +41,12 @@ internal static class ListSearch
         if (!call.TryOpen(1, KeyType.List, out var list)) return;
         bool isArray = count >= 0, backwards = rank < 0;
         long skipped = Math.Abs(rank) - 1, found = 0;
+        ushort checksum = ElementChecksum.Of(call[2]);
         int mark = call.BeginArray();
         var entries = list.Tree.Read(backwards ? list.Tree.Count - 1 : 0, length == 0 ? long.MaxValue : length, backwards);
         while (entries.MoveNext())
         {
-            if (!Holds(entries.Current, call[2]) || skipped-- > 0) continue;
+            if (!ElementChecksum.Holds(entries.Current, call[2], checksum) || skipped-- > 0) continue;
             call.Reply.Integer(entries.Rank);
             if (++found == count || !isArray) break;
         }
@@ -57,14 +58,11 @@ internal static class ListSearch
     /// <summary>The rank of the first occurrence from that rank on, or -1.</summary>
     private static long Find(Tree list, long from, bool backwards, scoped ReadOnlySpan<byte> element)
     {
+        ushort checksum = ElementChecksum.Of(element);
         for (var entries = list.Read(from, backwards: backwards); entries.MoveNext();)
-            if (Holds(entries.Current, element)) return entries.Rank;
+            if (ElementChecksum.Holds(entries.Current, element, checksum)) return entries.Rank;
         return -1;
     }
-
-    /// <summary>The length comes first, because a large value has to be read from its own page.</summary>
-    private static bool Holds(scoped Entry entry, scoped ReadOnlySpan<byte> element) =>
-        entry.ValueLength == element.Length && entry.Value.SequenceEqual(element);
 
     /// <param name="count">-1 without the option.</param>
     private static bool TryParsePosition(ref CommandCall call, out long rank, out long count, out long length)

@@ -86,7 +86,9 @@ public class ByteBuffer : IBufferWriter<byte>
     {
         long needed = (long)Length + count;
         Growing(needed);
-        byte[] larger = GC.AllocateUninitializedArray<byte>((int)Math.Max(Math.Max(needed, 64), Math.Min(2L * _bytes.Length, 1 << 30)));
+        int capacity = (int)Math.Max(Math.Max(needed, 64), Math.Min(2L * _bytes.Length, 1 << 30));
+        if (capacity > KeptBytesMax) MemoryBudget.OfProcess.Expect(capacity);
+        byte[] larger = GC.AllocateUninitializedArray<byte>(capacity);
         Span.CopyTo(larger);
         _bytes = larger;
     }

@@ -16,6 +16,8 @@ public readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpa
     /// <summary>The arguments from that index on, as a command of their own.</summary>
     public CommandArguments From(int index) => new(_data, _ranges[index..]);
 
+    internal CommandArguments Take(int count) => new(_data, _ranges[..count]);
+
     /// <summary>Compares case-insensitively. <paramref name="word"/> must be ASCII.</summary>
     public bool Is(int index, ReadOnlySpan<byte> word) =>
         _ranges[index].Length == word.Length && System.Text.Ascii.EqualsIgnoreCase(this[index], word);

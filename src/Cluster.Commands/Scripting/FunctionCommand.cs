@@ -149,9 +149,20 @@ internal static class FunctionCommand
         if (call.Count == 4 && !flushes && !replaces && !call.Is(3, "APPEND"u8))
             throw new ScriptException("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
         var keys = call.Keys;
-        var added = FunctionDump.Read(keys, call[2]).ConvertAll(source => (Name: Shebang.NameOfLibrary(source), Compile(keys, source)));
         var stored = new StoredLibraries(keys);
-        stored.Change(stored.All.FindAll(old => flushes || (replaces && added.Exists(library => library.Name == old.Name))), added);
+        List<LibraryInfo> deleted = flushes ? [.. stored.All] : [];
+        List<(string, CompiledCode)> added = [];
+        foreach (byte[] source in FunctionDump.Read(keys, call[2]))
+        {
+            string name = Shebang.NameOfLibrary(source);
+            var old = stored.Find(name);
+            // A copy from shard 0 has all libraries, of which most are here already.
+            if (flushes && old is not null && StoredLibraries.HasSource(keys, old, source) && deleted.Remove(old)) continue;
+            if (replaces && old is not null) deleted.Add(old);
+            added.Add((name, Compile(keys, source)));
+        }
+
+        stored.Change(deleted, added);
         call.Reply.Ok();
     }
 }

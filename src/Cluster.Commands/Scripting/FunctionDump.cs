@@ -3,7 +3,7 @@ namespace Cluster.Commands.Scripting;
 /// <summary>The payload of FUNCTION DUMP as in Redis: per library a type byte and its source, then the footer of a DUMP.</summary>
 internal static class FunctionDump
 {
-    private const byte LibraryType = 245;
+    private const byte LibraryType = (byte)RdbCode.Library;
 
     public static ReadOnlySpan<byte> Write(Keyspace keys, IEnumerable<byte[]> sources)
     {
@@ -18,11 +18,11 @@ internal static class FunctionDump
         return payload.Span;
     }
 
-    public static List<byte[]> Read(Keyspace keys, ReadOnlySpan<byte> payload)
+    public static List<byte[]> Read(Keyspace? keys, ReadOnlySpan<byte> payload)
     {
         if (!DumpFormat.HasValidFooter(keys, payload)) throw new ScriptException("ERR DUMP payload version or checksum are wrong");
         var input = new DumpInput(keys, payload[..^DumpFormat.FooterBytes]);
-        var buffer = keys.RentBuffer();
+        var buffer = new ByteBuffer();
         List<byte[]> sources = [];
         try
         {

@@ -3,7 +3,7 @@ using static Cluster.Commands.CommandTraits;
 
 namespace Cluster.Commands.Scripting;
 
-/// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/scripts.md).</summary>
+/// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/redis/scripts.md).</summary>
 public static class ScriptCommands
 {
     private const string Arguments = "numkeys [key ...] [arg ...]";
@@ -37,6 +37,9 @@ public static class ScriptCommands
         new("fcall_ro", -3, ReadOnly | NoScript, Keys, "function " + Arguments, "Runs a function that does not write.",
             (ref call) => Run(ref call, Source.Function, isReadOnly: true)),
     ];
+
+    /// <summary>The key that each copy of shard 0's libraries to another shard watches and writes.</summary>
+    public static readonly byte[] CopyGuard = ScriptKeys.Of("fn/copied");
 
     private enum Source
     {
@@ -139,13 +142,15 @@ public static class ScriptCommands
         return count >= 0 || call.Fail("ERR Number of keys can't be negative"u8);
     }
 
-    /// <summary>Only `no-writes` has an effect. The other flags concern states of Redis that a shard does not have.</summary>
+    /// <summary>The flags other than `no-writes` and `allow-oom` concern states of Redis that a shard does not have.</summary>
     private static bool TryFlags(ref CommandCall call, ScriptFlags? flags, ref bool isReadOnly)
     {
         if (flags is null) return true;
         bool writes = (flags & ScriptFlags.NoWrites) == 0;
         if (writes && isReadOnly) return call.Fail("ERR Can not execute a script with write flag using *_ro command."u8);
-        isReadOnly = !writes;
+        call.Keys.MayUseReserve = (flags & ScriptFlags.AllowOom) != 0;
+        if (writes && call.Keys.RefusesData && !call.Keys.MayUseReserve) return call.Fail(MemoryRules.Full);
+        (isReadOnly, call.Keys.RefusesData) = (!writes, false);
         return true;
     }
 
@@ -174,6 +179,7 @@ public static class ScriptCommands
     {
         if (call.Is(1, "LOAD"u8) && call.Count == 3) Load(ref call);
         else if (call.Is(1, "EXISTS"u8) && call.Count > 2) Exists(ref call);
+        else if (call.Is(1, "SHOW"u8) && call.Count == 3) Show(ref call);
         else if (call.Is(1, "KILL"u8) && call.Count == 2) AnswerKill(ref call);
         else if (!call.Is(1, "FLUSH"u8)) FailSubcommand(ref call);
         else if (HasFlushMode(call.Arguments) || call.Fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option"u8))
@@ -190,6 +196,13 @@ public static class ScriptCommands
         byte[] hash = ScriptHash.Of(call[2]);
         StoredScripts.Add(call.Keys, hash, call[2]);
         call.Reply.Bulk(hash);
+    }
+
+    private static void Show(ref CommandCall call)
+    {
+        Span<byte> hash = stackalloc byte[ScriptHash.Length];
+        if (ScriptHash.TryNormalize(call[2], hash) && StoredScripts.Read(call.Keys, hash) is { } source) call.Reply.Bulk(source);
+        else call.Fail("NOSCRIPT No matching script."u8);
     }
 
     private static void Exists(ref CommandCall call)

@@ -12,7 +12,7 @@ internal sealed class ScriptEngine : IDisposable
     public const string CompileError = "ERR Error compiling script (new function): ";
 
     private const int CompiledMax = 1024;
-    private const int CompiledBytesMax = 16 << 20;
+    private static int CompiledBytesMax => MemoryBudget.Scale(16 << 20);
 
     /// <summary>About a fifth of a second.</summary>
     private const long LoadStepsMax = 2_000_000;

@@ -22,9 +22,9 @@ public sealed class ScriptHost
     public const int LogLinesMax = 64;
 
     /// <summary>An idle engine that holds more, after a collection of its garbage, is dropped.</summary>
-    private const long IdleBytesMax = 64 << 20;
+    private static long IdleBytesMax => MemoryBudget.Scale(64 << 20);
 
-    private const long GarbageBytesMax = 16 << 20;
+    private static long GarbageBytesMax => MemoryBudget.Scale(16 << 20);
 
     private readonly ConcurrentQueue<ScriptLogLine> _log = [];
     private ScriptEngine? _idle;

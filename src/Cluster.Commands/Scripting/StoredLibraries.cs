@@ -52,6 +52,9 @@ internal sealed class StoredLibraries
     public static byte[] ReadSource(Keyspace keys, string library) =>
         ScriptKeys.Read(keys, SourceKey(library)) ?? throw new InvalidDataException("the source of a library is missing");
 
+    public static bool HasSource(Keyspace keys, LibraryInfo library, ReadOnlySpan<byte> source) =>
+        library.SourceBytes == source.Length && source.SequenceEqual(ReadSource(keys, library.Name));
+
     public LibraryInfo? Find(string name) => All.Find(library => library.Name == name);
 
     /// <summary>Deletes those libraries and adds these, or changes nothing.</summary>

@@ -13,12 +13,15 @@ internal enum Aggregate
     Sum,
     Min,
     Max,
+
+    /// <summary>The sum of the weights.</summary>
+    Count,
 }
 
 /// <summary>The union, intersection or difference of sets and sorted sets. A member of a plain set has the score 1.</summary>
 internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType resultType, int operands)
 {
-    private readonly Operand[] _operands = new Operand[operands];
+    private Operand[] _operands = new Operand[operands];
 
     /// <summary>The number of operands.</summary>
     public int Count => _operands.Length;
@@ -62,6 +65,7 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
             return result;
         }
 
+        if (operation == SetOperation.Difference) GatherSmallOperands();
         foreach (var entry in _operands[0].Table)
         {
             bool isKept = operation == SetOperation.Intersection ? IsInAll(entry, out double score) : IsOnlyInFirst(entry, out score);
@@ -76,11 +80,35 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
     /// <summary>An intersection then visits the fewest members. Sums are rounded in the order that Redis has.</summary>
     private void SortBySize() => _operands.AsSpan().Sort((a, b) => (a.Table.Count, a.Position).CompareTo((b.Table.Count, b.Position)));
 
+    /// <summary>
+    /// A difference looks each member of the first operand up in all others. Far smaller ones are cheaper to go through, so they are
+    /// replaced by one set of what they remove. The cost is then linear in the members of all operands.
+    /// </summary>
+    private void GatherSmallOperands()
+    {
+        if (_operands.Length < 3) return;
+        var (first, removed) = (_operands[0].Table, keys.Create(KeyType.Set));
+        int kept = 1;
+        foreach (var operand in _operands.AsSpan(1))
+        {
+            if (4 * operand.Table.Count >= first.Count)
+            {
+                _operands[kept++] = operand;
+                continue;
+            }
+
+            foreach (var entry in operand.Table)
+                if (first.Contains(entry.Key)) removed.Table.Add(entry.Key, default);
+        }
+
+        _operands = [.. _operands.AsSpan(0, kept), new Operand(removed, kept, Weight: 1)];
+    }
+
     private void Unite(HashTable result, Operand operand)
     {
         foreach (var entry in operand.Table)
         {
-            double score = ZeroIfNaN(operand.ScoreOf(entry));
+            double score = ZeroIfNaN(operand.ScoreOf(entry, Aggregate));
             if (resultType == KeyType.SortedSet && result.TryFind(entry.Key, out var earlier))
                 score = Merge(SortedSet.SignedScoreOf(earlier), score);
             Put(result, entry.Key, score);
@@ -89,11 +117,11 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
 
     private bool IsInAll(Entry first, out double score)
     {
-        score = ZeroIfNaN(_operands[0].ScoreOf(first));
+        score = ZeroIfNaN(_operands[0].ScoreOf(first, Aggregate));
         foreach (var operand in _operands.AsSpan(1))
         {
             if (!operand.Table.TryFind(first.Key, out var entry)) return false;
-            score = Merge(score, operand.ScoreOf(entry));
+            score = Merge(score, operand.ScoreOf(entry, Aggregate));
         }
 
         return true;
@@ -101,7 +129,7 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
 
     private bool IsOnlyInFirst(Entry first, out double score)
     {
-        score = _operands[0].ScoreOf(first);
+        score = _operands[0].ScoreOf(first, Aggregate);
         foreach (var operand in _operands.AsSpan(1))
             if (operand.Table.Contains(first.Key)) return false;
         return true;
@@ -124,6 +152,7 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
     {
         public HashTable Table => Collection.Table;
 
-        public double ScoreOf(Entry entry) => Collection.Type == KeyType.Set ? Weight : Weight * SortedSet.ScoreOf(entry);
+        public double ScoreOf(Entry entry, Aggregate aggregate) =>
+            Collection.Type == KeyType.Set || aggregate == Aggregate.Count ? Weight : Weight * SortedSet.ScoreOf(entry);
     }
 }

@@ -9,10 +9,10 @@ internal static class SetCommands
 {
     public static readonly DataCommand[] All =
     [
-        new("sadd", -3, FastWrite, OneKey, "key member [member ...]", "Adds members to a set.", Add),
-        new("srem", -3, FastWrite, OneKey, "key member [member ...]", "Removes members from a set.", Remove),
-        new("smove", 4, FastWrite, TwoKeys, "source destination member", "Moves a member to another set.", Move),
-        new("spop", -2, FastWrite, OneKey, "key [count]", "Removes random members and returns them.", Pop),
+        new("sadd", -3, FastWrite | Combinable, OneKey, "key member [member ...]", "Adds members to a set.", Add),
+        new("srem", -3, FastWrite | Removes, OneKey, "key member [member ...]", "Removes members from a set.", Remove),
+        new("smove", 4, FastWrite | Moves, TwoKeys, "source destination member", "Moves a member to another set.", Move),
+        new("spop", -2, FastWrite | Removes, OneKey, "key [count]", "Removes random members and returns them.", Pop),
         new("scard", 2, FastRead, OneKey, "key", "Counts the members of a set.", Count),
         new("sismember", 3, FastRead, OneKey, "key member", "Tells whether a set has a member.", Contains),
         new("smismember", -3, FastRead, OneKey, "key member [member ...]", "Tells for each member whether a set has it.", ContainsEach),
@@ -40,11 +40,7 @@ internal static class SetCommands
         if (!call.TryOpen(1, KeyType.Set, out var set)) return;
         long added = 0;
         for (int i = 2; i < call.Count; i++)
-        {
-            set.Table.LookAhead(call.Arguments, i, first: 2);
             if (set.Table.Add(call[i], default)) added++;
-        }
-
         if (added > 0) call.Keys.Notify(KeyEvent.Set, "sadd"u8, call[1]);
         call.Reply.Integer(added);
     }

@@ -14,8 +14,9 @@ internal struct TableScan
     private long _count = 10;
     private int _patternAt;
     private long _written;
+    private bool _hasValues;
 
-    private TableScan(KeyType type) => _type = type;
+    private TableScan(KeyType type) => (_type, _hasValues) = (type, type != KeyType.Set);
 
     public static void Reply(ref CommandCall call, KeyType type)
     {
@@ -61,12 +62,15 @@ internal struct TableScan
 
     private bool TryParseOptions(ref CommandCall call)
     {
-        for (int i = 3; i < call.Count; i += 2)
+        for (int i = 3; i < call.Count; i++)
         {
-            if (i + 1 == call.Count) return call.FailSyntax();
-            if (call.Is(i, "MATCH"u8)) _patternAt = call[i + 1] is [(byte)'*'] ? 0 : i + 1;
+            if (_type != KeyType.Set && call.Is(i, _type == KeyType.Hash ? "NOVALUES"u8 : "NOSCORES"u8)) _hasValues = false;
+            else if (call.Is(i, "NOVALUES"u8)) return call.Fail("ERR NOVALUES option can only be used in HSCAN"u8);
+            else if (call.Is(i, "NOSCORES"u8)) return call.Fail("ERR NOSCORES option can only be used in ZSCAN"u8);
+            else if (i + 1 == call.Count) return call.FailSyntax();
+            else if (call.Is(i, "MATCH"u8)) _patternAt = call[++i] is [(byte)'*'] ? 0 : i;
             else if (!call.Is(i, "COUNT"u8)) return call.FailSyntax();
-            else if (!call.TryInteger(i + 1, out _count)) return false;
+            else if (!call.TryInteger(++i, out _count)) return false;
             else if (_count < 1) return call.FailSyntax();
         }
 
@@ -80,7 +84,7 @@ internal struct TableScan
             var entry = entries.Current;
             if (!WriteIfMatching(ref call, entry.Key)) continue;
             if (_type == KeyType.Hash) call.Reply.Bulk(entry.Value);
-            else if (_type == KeyType.SortedSet) WriteScore(ref call, SortedSet.ScoreOf(entry));
+            else WriteScore(ref call, SortedSet.ScoreOf(entry));
         }
     }
 
@@ -103,6 +107,7 @@ internal struct TableScan
         call.Reply.Bulk(text[..DoubleText.Format(score, text)]);
     }
 
+    /// <summary>Returns true if the value or score must follow.</summary>
     private bool WriteIfMatching(ref CommandCall call, scoped ReadOnlySpan<byte> name)
     {
         if (_patternAt > 0)
@@ -115,7 +120,7 @@ internal struct TableScan
         }
 
         call.Reply.Bulk(name);
-        _written += _type == KeyType.Set ? 1 : 2;
-        return true;
+        _written += _hasValues ? 2 : 1;
+        return _hasValues;
     }
 }

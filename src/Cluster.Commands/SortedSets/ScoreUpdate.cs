@@ -33,15 +33,9 @@ internal struct ScoreUpdate
     public void Run(ref CommandCall call, scoped ReadOnlySpan<double> scores, int stride)
     {
         if (!SortedSet.TryOpen(ref call, 1, out var set)) return;
-        if (scores.Length == 1) set.PrefetchChanges(call.Arguments);
         double? last = null;
         int first = call.Count - 1 - (scores.Length - 1) * stride;
-        for (int i = 0; i < scores.Length; i++)
-        {
-            set.Collection.Table.LookAhead(call.Arguments, first + i * stride, first, stride);
-            last = Apply(set, call[first + i * stride], scores[i]);
-        }
-
+        for (int i = 0; i < scores.Length; i++) last = Apply(set, call[first + i * stride], scores[i]);
         if (_added + _changed > 0) call.Keys.Notify(KeyEvent.SortedSet, Increments ? "zincr"u8 : "zadd"u8, call[1]);
         if (!Increments) call.Reply.Integer(CountsChanged ? _added + _changed : _added);
         else if (last is not { } score) call.Reply.Nil();

@@ -9,7 +9,7 @@ namespace Cluster.Commands;
 internal static class SortedCombinationCommands
 {
     private const string Operands = "numkeys key [key ...]";
-    private const string Weighted = $"{Operands} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]";
+    private const string Weighted = $"{Operands} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
 
     private static readonly KeyPositions DestinationAndCounted = new(1, 1, CountAt: 2);
 
@@ -98,6 +98,7 @@ internal static class SortedCombinationCommands
         if (call.Is(i, "SUM"u8)) combination.Aggregate = Aggregate.Sum;
         else if (call.Is(i, "MIN"u8)) combination.Aggregate = Aggregate.Min;
         else if (call.Is(i, "MAX"u8)) combination.Aggregate = Aggregate.Max;
+        else if (call.Is(i, "COUNT"u8)) combination.Aggregate = Aggregate.Count;
         else return call.FailSyntax();
         return true;
     }

@@ -10,17 +10,17 @@ internal static class SortedPopCommands
 
     public static readonly DataCommand[] All =
     [
-        new("zpopmin", -2, FastWrite, OneKey, "key [count]", "Removes the members with the lowest scores and returns them.",
+        new("zpopmin", -2, FastWrite | Removes, OneKey, "key [count]", "Removes the members with the lowest scores and returns them.",
             (ref call) => Pop(ref call, highest: false)),
-        new("zpopmax", -2, FastWrite, OneKey, "key [count]", "Removes the members with the highest scores and returns them.",
+        new("zpopmax", -2, FastWrite | Removes, OneKey, "key [count]", "Removes the members with the highest scores and returns them.",
             (ref call) => Pop(ref call, highest: true)),
-        new("bzpopmin", -3, FastWrite | Blocking, new(1, -2), "key [key ...] timeout", "Pops the member with the lowest score, or waits.",
-            (ref call) => PopOrWait(ref call, highest: false)),
-        new("bzpopmax", -3, FastWrite | Blocking, new(1, -2), "key [key ...] timeout", "Pops the member with the highest score, or waits.",
-            (ref call) => PopOrWait(ref call, highest: true)),
-        new("zmpop", -4, Write, Counted(1), ManySyntax, "Pops members from the first sorted set that has any.",
+        new("bzpopmin", -3, FastWrite | Blocking | Removes, new(1, -2), "key [key ...] timeout",
+            "Pops the member with the lowest score, or waits.", (ref call) => PopOrWait(ref call, highest: false)),
+        new("bzpopmax", -3, FastWrite | Blocking | Removes, new(1, -2), "key [key ...] timeout",
+            "Pops the member with the highest score, or waits.", (ref call) => PopOrWait(ref call, highest: true)),
+        new("zmpop", -4, Write | Removes, Counted(1), ManySyntax, "Pops members from the first sorted set that has any.",
             (ref call) => PopMany(ref call, waits: false)),
-        new("bzmpop", -5, Write | Blocking, Counted(2), $"timeout {ManySyntax}", "Like ZMPOP, but waits for a member.",
+        new("bzmpop", -5, Write | Blocking | Removes, Counted(2), $"timeout {ManySyntax}", "Like ZMPOP, but waits for a member.",
             (ref call) => PopMany(ref call, waits: true)),
     ];
 

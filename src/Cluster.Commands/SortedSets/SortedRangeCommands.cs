@@ -26,11 +26,11 @@ internal static class SortedRangeCommands
         new("zrangestore", -5, Write, TwoKeys, $"destination source min max {Options}", "Stores a range of members.", Store),
         new("zcount", 4, FastRead, OneKey, "key min max", "Counts the members in a range of scores.", (ref call) => Count(ref call, Score)),
         new("zlexcount", 4, FastRead, OneKey, "key min max", "Counts the members between two strings.", (ref call) => Count(ref call, Lex)),
-        new("zremrangebyrank", 4, Write, OneKey, "key start stop", "Removes a range of ranks.",
+        new("zremrangebyrank", 4, Write | Removes, OneKey, "key start stop", "Removes a range of ranks.",
             (ref call) => Remove(ref call, Rank, "zremrangebyrank"u8)),
-        new("zremrangebyscore", 4, Write, OneKey, "key min max", "Removes a range of scores.",
+        new("zremrangebyscore", 4, Write | Removes, OneKey, "key min max", "Removes a range of scores.",
             (ref call) => Remove(ref call, Score, "zremrangebyscore"u8)),
-        new("zremrangebylex", 4, Write, OneKey, "key min max", "Removes the members between two strings.",
+        new("zremrangebylex", 4, Write | Removes, OneKey, "key min max", "Removes the members between two strings.",
             (ref call) => Remove(ref call, Lex, "zremrangebylex"u8)),
     ];
 

@@ -4,7 +4,7 @@ namespace Cluster.Commands;
 
 /// <summary>
 /// An open sorted set. The table of its collection maps each member to its score. The tree has a key per member: the score in bytes that
-/// sort like the numbers, and then the member. Invariant: both hold the same elements. A score of -0 reads as 0.
+/// sort like the numbers, and then the member. Invariant: both show the same elements. A score of -0 reads as 0.
 /// </summary>
 public readonly struct SortedSet(Keyspace keys, Collection collection)
 {
@@ -63,15 +63,6 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <summary>Keeps -0, which Redis shows in the result of a union or intersection.</summary>
     internal static double SignedScoreOf(Entry entry) => BinaryPrimitives.ReadDoubleLittleEndian(entry.Value);
 
-    internal static bool MovesMember(CommandArguments command) =>
-        command.Count >= 3 && (command.Is(0, "ZADD"u8) || command.Is(0, "ZREM"u8) || command.Is(0, "ZINCRBY"u8));
-
-    /// <summary>What such a command gives its last member, regardless of its options. Null if it removes it.</summary>
-    internal static double? LikelyScore(CommandArguments command, double? old) =>
-        command.Is(0, "ZREM"u8) || !DoubleText.TryParse(command[command.Count - 2], out double score) ? null
-        : command.Is(0, "ZINCRBY"u8) ? score + (old ?? 0)
-        : score;
-
     /// <summary>Leaves the tree alone.</summary>
     internal static void PutScore(HashTable table, scoped ReadOnlySpan<byte> member, double score)
     {
@@ -79,6 +70,9 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
         BinaryPrimitives.WriteDoubleLittleEndian(bytes, score);
         table.Set(member, bytes);
     }
+
+    /// <summary>Leaves the table alone.</summary>
+    internal void PutOrder(scoped ReadOnlySpan<byte> member, double score) => collection.Tree.Set(KeyOf(score, member), default);
 
     /// <summary>Fills the empty tree from the table. Changes of the tree leave the table's pages alone.</summary>
     internal void BuildOrder()
@@ -89,26 +83,6 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     internal Enumerator Read(RankRange range, bool backwards) => Read(backwards ? range.End - 1 : range.Start, range.Count, backwards);
 
     internal Element At(long rank) => new(collection.Tree.At(rank).Key);
-
-    /// <summary>
-    /// Prefetches the places in the order that this command and the next ones of its run will change. A member's old and new place each lie
-    /// behind a chain of cache misses, which then overlap.
-    /// </summary>
-    internal void PrefetchChanges(CommandArguments command)
-    {
-        if (!collection.Tree.IsDeep || collection.PrefetchedCommands-- > 0) return;
-        keys.Expected.Clear();
-        ExpectChange(command);
-        int later = 0;
-        for (; later + 1 < ExpectedKeys.CountMax / 2 && keys.Run is { } run && run.TryPeek(later + 1, out var next); later++)
-        {
-            if (!next[1].SequenceEqual(command[1])) break;
-            ExpectChange(next);
-        }
-
-        collection.PrefetchedCommands = later;
-        if (keys.Expected.Count > 1) collection.Tree.Prefetch(keys.Expected);
-    }
 
     /// <param name="old">The member's present score, or null if it is new.</param>
     internal void Put(scoped ReadOnlySpan<byte> member, double score, double? old)
@@ -121,7 +95,8 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <summary>Changes of the table leave the tree's pages alone, so the members need no copies.</summary>
     internal void Remove(RankRange range)
     {
-        foreach (var element in Read(range, backwards: false)) collection.Table.Remove(element.Member);
+        if (!collection.Trash.Takes(range.Count))
+            foreach (var element in Read(range, backwards: false)) collection.Table.Remove(element.Member);
         collection.Tree.RemoveRange(range.Start, range.Count);
     }
 
@@ -139,29 +114,21 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
 
     private static double WithoutNegativeZero(double score) => score == 0 ? 0 : score;
 
-    internal static ulong Sortable(double score)
+    private static ulong Sortable(double score)
     {
         ulong bits = BitConverter.DoubleToUInt64Bits(WithoutNegativeZero(score));
         return bits < SignBit ? bits | SignBit : ~bits;
     }
 
-    private void ExpectChange(CommandArguments command)
-    {
-        if (!MovesMember(command)) return;
-        var member = command[command.Count - 1];
-        double? old = TryScore(member, out double found) ? found : null, score = LikelyScore(command, old);
-        if (score == old) return;
-        if (old is not null) keys.Expected.Add(KeyOf(old.Value, member));
-        if (score is not null) keys.Expected.Add(KeyOf(score.Value, member));
-    }
-
     /// <summary>Valid until the next key is built.</summary>
-    private ReadOnlySpan<byte> KeyOf(double score, scoped ReadOnlySpan<byte> member)
+    private ReadOnlySpan<byte> KeyOf(double score, scoped ReadOnlySpan<byte> member) => KeyOf(score, member, _key);
+
+    internal static ReadOnlySpan<byte> KeyOf(double score, scoped ReadOnlySpan<byte> member, ByteBuffer to)
     {
-        _key.Clear();
-        BinaryPrimitives.WriteUInt64BigEndian(_key.Reserve(ScoreBytes), Sortable(score));
-        _key.Append(member);
-        return _key.Span;
+        to.Clear();
+        BinaryPrimitives.WriteUInt64BigEndian(to.Reserve(ScoreBytes), Sortable(score));
+        to.Append(member);
+        return to.Span;
     }
 
     /// <summary>A member and its score. It is valid until the set changes.</summary>

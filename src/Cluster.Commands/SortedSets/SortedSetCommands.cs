@@ -9,11 +9,11 @@ internal static class SortedSetCommands
 {
     public static readonly DataCommand[] All =
     [
-        new("zadd", -4, FastWrite, OneKey, "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+        new("zadd", -4, FastWrite | Combinable, OneKey, "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
             "Adds members to a sorted set, or changes their scores.", (ref call) => Add(ref call, default)),
-        new("zincrby", 4, FastWrite, OneKey, "key increment member", "Adds a number to a member's score.",
+        new("zincrby", 4, FastWrite | Combinable, OneKey, "key increment member", "Adds a number to a member's score.",
             (ref call) => Add(ref call, new ScoreUpdate { Increments = true })),
-        new("zrem", -3, FastWrite, OneKey, "key member [member ...]", "Removes members from a sorted set.", Remove),
+        new("zrem", -3, FastWrite | Removes, OneKey, "key member [member ...]", "Removes members from a sorted set.", Remove),
         new("zcard", 2, FastRead, OneKey, "key", "Counts the members of a sorted set.", Count),
         new("zscore", 3, FastRead, OneKey, "key member", "Returns the score of a member.", Score),
         new("zmscore", -3, FastRead, OneKey, "key member [member ...]", "Returns the scores of members.", Scores),
@@ -23,7 +23,7 @@ internal static class SortedSetCommands
             (ref call) => Rank(ref call, backwards: true)),
         new("zrandmember", -2, ReadOnly, OneKey, "key [count [WITHSCORES]]", "Returns random members of a sorted set.",
             (ref call) => RandomEntries.Reply(ref call, KeyType.SortedSet)),
-        new("zscan", -3, ReadOnly, OneKey, TableScan.Syntax, "Iterates over the members and scores of a sorted set.",
+        new("zscan", -3, ReadOnly, OneKey, TableScan.Syntax + " [NOSCORES]", "Iterates over the members and scores of a sorted set.",
             (ref call) => TableScan.Reply(ref call, KeyType.SortedSet)),
     ];
 
@@ -50,7 +50,6 @@ internal static class SortedSetCommands
     private static void Remove(ref CommandCall call)
     {
         if (!SortedSet.TryOpen(ref call, 1, out var set)) return;
-        if (call.Count == 3) set.PrefetchChanges(call.Arguments);
         long removed = 0;
         for (int i = 2; i < call.Count; i++) removed += set.Remove(call[i]) ? 1 : 0;
         if (removed > 0) call.Keys.Notify(KeyEvent.SortedSet, "zrem"u8, call[1]);

@@ -9,6 +9,7 @@ internal struct AddOptions
     private StreamId? _minId;
     private long? _limit;
     private bool _isApproximate;
+    private ReferenceRule? _rule;
 
     public bool NeedsStream { get; private set; }
 
@@ -38,6 +39,7 @@ internal struct AddOptions
                 if (limit < 0) return call.Fail("ERR The LIMIT argument must be >= 0."u8);
                 _limit = limit;
             }
+            else if (_rule is null && EntryReferences.RuleAt(call, i) is { } rule) _rule = rule;
             else if (!isAdd) return call.FailSyntax();
             else if (call.Is(i, "NOMKSTREAM"u8)) NeedsStream = true;
             else if (TryNewId(call[i])) break;
@@ -54,10 +56,10 @@ internal struct AddOptions
     public readonly long Trim(ref StoredStream stream, ReadOnlySpan<byte> key)
     {
         long count = _minId is { } minId ? stream.CountBelow(minId) : Math.Max(0, stream.Length - _maxLength ?? 0);
+        long end = _minId is null ? stream.Length : count;
         if (_isApproximate) count = stream.InWholeBlocks(_limit == 0 ? count : Math.Min(count, _limit ?? ApproximateLimit));
-        if (count == 0) return 0;
-        stream.RemoveOldest(count);
-        stream.Keys.Notify(KeyEvent.Stream, "xtrim"u8, key);
+        if (count > 0) count = EntryReferences.Trim(ref stream, count, end, _rule);
+        if (count > 0) stream.Keys.Notify(KeyEvent.Stream, "xtrim"u8, key);
         return count;
     }
 

@@ -159,7 +159,7 @@ internal ref struct ConsumerGroup
     public long RemoveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer)
     {
         var pending = PendingOf(consumer);
-        foreach (var entry in pending) _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, OwnedRange.IdOf(entry)).Span);
+        RemoveFromGroup(pending);
         Forget(consumer);
         _stream.Consumers.Remove(ConsumerKey(name));
         return pending.Count;
@@ -206,6 +206,33 @@ internal ref struct ConsumerGroup
         _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, id).Span);
         _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
         return true;
+    }
+
+    /// <summary>Removes all pending entries between two IDs, as a range for each consumer.</summary>
+    public readonly void RemovePending(StreamId first, StreamId last)
+    {
+        foreach (var entry in Consumers) PendingOf(Consumer.Of(entry), first, last).Remove();
+        PendingBetween(first, last).Remove();
+    }
+
+    /// <summary>Finds the long runs of one consumer's entries by halving, and removes those as ranges.</summary>
+    private readonly void RemoveFromGroup(OwnedRange owned)
+    {
+        const int runMin = 32;
+        if (owned.Count < runMin)
+        {
+            foreach (var entry in owned) _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, OwnedRange.IdOf(entry)).Span);
+        }
+        else if (PendingBetween(owned.IdAt(0), owned.IdAt(owned.Count - 1)) is var all && all.Count == owned.Count)
+        {
+            all.Remove();
+        }
+        else
+        {
+            long half = owned.Count / 2;
+            RemoveFromGroup(owned.Take(half));
+            RemoveFromGroup(owned with { Start = owned.Start + half, Count = owned.Count - half });
+        }
     }
 
     private readonly void Forget(Consumer consumer)

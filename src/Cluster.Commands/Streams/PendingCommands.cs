@@ -12,13 +12,14 @@ internal static class PendingCommands
 
     public static readonly DataCommand[] All =
     [
-        new("xack", -4, FastWrite, OneKey, "key group id [id ...]", "Acknowledges pending entries of a group.", Acknowledge),
+        new("xack", -4, FastWrite | Combinable | Removes, OneKey, "key group id [id ...]", "Acknowledges pending entries of a group.",
+            Acknowledge),
         new("xpending", -3, ReadOnly, OneKey, "key group [[IDLE min-idle-time] start end count [consumer]]",
             "Summarizes or lists the pending entries of a group.", Pending),
-        new("xclaim", -6, FastWrite, OneKey,
+        new("xclaim", -6, FastWrite | Moves, OneKey,
             "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] "
             + "[LASTID lastid]", "Moves pending entries to a consumer.", Claim),
-        new("xautoclaim", -6, FastWrite, OneKey, "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+        new("xautoclaim", -6, FastWrite | Moves, OneKey, "key group consumer min-idle-time start [COUNT count] [JUSTID]",
             "Finds idle pending entries and moves them to a consumer.", AutoClaim),
     ];
 

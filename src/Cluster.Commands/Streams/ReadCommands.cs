@@ -13,7 +13,8 @@ internal static class ReadCommands
     [
         new("xread", -4, ReadOnly | Blocking, AfterStreams, $"[COUNT count] [BLOCK milliseconds] {Streams}",
             "Returns the entries of streams after the given IDs, or waits for some.", (ref call) => Read(ref call, inGroup: false)),
-        new("xreadgroup", -7, Write | Blocking, AfterStreams, $"GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] {Streams}",
+        new("xreadgroup", -7, Write | Blocking | Moves, AfterStreams,
+            $"GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] {Streams}",
             "Delivers new entries to a consumer of a group, or its pending ones again.", (ref call) => Read(ref call, inGroup: true)),
     ];
 
@@ -43,9 +44,10 @@ internal static class ReadCommands
             return call.FailNoGroup(key, options.Group, " in XREADGROUP with GROUP option");
         return call[key + options.Keys] switch
         {
-            [(byte)'$'] => !inGroup || call.Fail(
-                "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a "u8
-                + "proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."u8),
+            [((byte)'$' or (byte)'+') and var sign] => !inGroup || call.Fail(
+                $"ERR The {(char)sign} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "
+                + $"specifying a proper ID, or use the > ID to get new messages. The {(char)sign} ID would just return an empty result "
+                + "set."),
             [(byte)'>'] => inGroup || call.Fail(
                 "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."u8),
             _ => call.TryId(key + options.Keys, out _),
@@ -57,13 +59,14 @@ internal static class ReadCommands
     {
         var stream = Reopen(ref call, key);
         int id = key + options.Keys;
-        if (call.Is(id, "$"u8))
+        bool wantsLast = call.Is(id, "+"u8);
+        if (wantsLast ? stream.Length == 0 : call.Is(id, "$"u8))
         {
             call.RetryWith(id, stream.LastId.Format(stackalloc byte[StreamId.FormattedBytesMax]));
             return false;
         }
 
-        long start = stream.CountUpTo(call.IdAt(id));
+        long start = wantsLast ? stream.Length - 1 : stream.CountUpTo(call.IdAt(id));
         if (start == stream.Length) return false;
         WriteKey(ref call, key);
         stream.WriteEntries(ref call.Reply, start, Math.Min(options.Count, stream.Length - start));

@@ -1,5 +1,3 @@
-using Cluster.Commands.Scripting;
-
 namespace Cluster.Commands;
 
 /// <summary>The options of XREAD and XREADGROUP.</summary>
@@ -40,8 +38,6 @@ internal struct ReadOptions
         {
             if (call.HasOption(i, "BLOCK"u8))
             {
-                if (call.Keys.RunningScript != ScriptKind.None)
-                    return call.Fail($"ERR {call.Arguments.Text(0)} command is not allowed with BLOCK option from scripts");
                 if (!call.TryTimeoutMillis(++i)) return false;
                 Waits = true;
             }

@@ -135,9 +135,9 @@ internal struct StoredStream
         return true;
     }
 
-    public void RemoveOldest(long count)
+    public void Remove(long rank, long count)
     {
-        Entries.RemoveRange(0, count);
+        Entries.RemoveRange(rank, count);
         Removed(count);
     }
 

@@ -10,10 +10,16 @@ internal static class StreamCommands
 
     public static readonly DataCommand[] All =
     [
-        new("xadd", -5, FastWrite, OneKey, $"key [NOMKSTREAM] [{Threshold}] <* | id> field value [field value ...]",
+        new("xadd", -5, FastWrite | Combinable, OneKey,
+            $"key [NOMKSTREAM] {EntryReferences.Syntax} [{Threshold}] <* | id> field value [field value ...]",
             "Appends an entry to a stream.", Add),
-        new("xtrim", -4, Write, OneKey, $"key {Threshold}", "Removes the oldest entries of a stream.", Trim),
-        new("xdel", -3, FastWrite, OneKey, "key id [id ...]", "Deletes entries of a stream.", Delete),
+        new("xtrim", -4, Write | Removes, OneKey, $"key {Threshold} {EntryReferences.Syntax}",
+            "Removes the oldest entries of a stream.", Trim),
+        new("xdel", -3, FastWrite | Removes, OneKey, "key id [id ...]", "Deletes entries of a stream.", Delete),
+        new("xdelex", -5, FastWrite | Removes, OneKey, $"key {EntryReferences.Syntax} IDS numids id [id ...]",
+            "Deletes entries, with a rule for consumer groups.", (ref call) => EntryReferences.Delete(ref call, acknowledges: false)),
+        new("xackdel", -6, FastWrite | Removes, OneKey, $"key group {EntryReferences.Syntax} IDS numids id [id ...]",
+            "Acknowledges entries for a group, and deletes them.", (ref call) => EntryReferences.Delete(ref call, acknowledges: true)),
         new("xlen", 2, FastRead, OneKey, "key", "Counts the entries of a stream.", Length),
         new("xrange", -4, ReadOnly, OneKey, "key start end [COUNT count]", "Returns the entries between two IDs.",
             (ref call) => Range(ref call, backwards: false)),

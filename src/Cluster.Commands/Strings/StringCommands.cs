@@ -3,39 +3,20 @@ using static Cluster.Commands.KeyPositions;
 
 namespace Cluster.Commands;
 
-/// <summary>The string commands that run as data commands.</summary>
+/// <summary>The string commands that are not among <see cref="RequestCommands"/>.</summary>
 internal static class StringCommands
 {
     public static readonly DataCommand[] All =
     [
-        new("msetnx", -3, Write, new KeyPositions(1, -1, 2), "key value [key value ...]", "Sets keys only if none of them exists.", SetNew),
+        .. ConditionalCommands.All,
         new("lcs", -3, ReadOnly, TwoKeys, "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
             "Finds the longest common subsequence of two strings.", Lcs),
         FloatIncrement.Command,
     ];
 
-    private static void SetNew(ref CommandCall call)
-    {
-        if (call.Count % 2 == 0)
-        {
-            call.FailArity();
-            return;
-        }
-
-        bool areNew = true;
-        for (int i = 1; areNew && i < call.Count; i += 2) areNew = !call.Keys.Find(call[i]).Exists;
-        for (int i = 1; areNew && i < call.Count; i += 2)
-        {
-            call.Keys.SetString(call[i], call[i + 1]);
-            call.Keys.Notify(KeyEvent.String, "set"u8, call[i]);
-        }
-
-        call.Reply.Integer(areNew ? 1 : 0);
-    }
-
     private static void Lcs(ref CommandCall call)
     {
-        var (a, b) = (call.Keys.Find(call[1]), call.Keys.Find(call[2]));
+        var (a, b) = (call.Keys.Measure(call[1], call.Keys.Find(call[1])), call.Keys.Measure(call[2], call.Keys.Find(call[2])));
         var options = default(LcsOptions);
         if (a.Type != KeyType.String || b.Type != KeyType.String) call.Fail("ERR The specified keys must contain string values"u8);
         else if (!options.TryParse(ref call)) return;

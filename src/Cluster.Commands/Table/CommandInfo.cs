@@ -25,6 +25,10 @@ public abstract class CommandInfo(string name, int arity, CommandTraits traits, 
 
     public bool IsWrite => (Traits & CommandTraits.Write) != 0;
 
+    internal bool AddsData { get; } = MemoryRules.AddsData(name, traits, keys);
+
+    internal KeyAccess Access { get; } = MemoryRules.AccessOf(name, traits, keys);
+
     /// <summary>Puts the commands into that group and returns them.</summary>
     public static T[] InGroup<T>(CommandGroup group, T[] commands) where T : CommandInfo
     {
@@ -33,4 +37,6 @@ public abstract class CommandInfo(string name, int arity, CommandTraits traits, 
     }
 
     public bool Accepts(int arguments) => Arity >= 0 ? arguments == Arity : arguments >= -Arity;
+
+    public bool HasAny(CommandTraits traits) => (Traits & traits) != 0;
 }

@@ -5,11 +5,14 @@ public static class DataCommands
 {
     public static readonly DataCommand[] All =
     [
+        .. CommandInfo.InGroup(CommandGroup.String, RequestCommands.OnStrings),
+        .. CommandInfo.InGroup(CommandGroup.Generic, RequestCommands.OnAnyType),
         .. CommandInfo.InGroup(CommandGroup.Generic, GenericCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, ObjectCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, SortCommand.All),
         .. CommandInfo.InGroup(CommandGroup.Generic, DumpCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Hash, HashCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Hash, FieldCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Set, SetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedSetCommands.All),
         .. CommandInfo.InGroup(CommandGroup.SortedSet, SortedRangeCommands.All),
@@ -22,8 +25,16 @@ public static class DataCommands
         .. CommandInfo.InGroup(CommandGroup.String, StringCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Bitmap, BitCommands.All),
         .. CommandInfo.InGroup(CommandGroup.HyperLogLog, HyperLogLogCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Journal, JournalCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Import, ImportCommands.All),
     ];
 
     /// <summary>Those that a connection handles itself, but a shard runs for a script or a transaction.</summary>
-    public static readonly DataCommand[] Unlisted = [.. WholeShardCommands.All, ObjectCommands.MemoryUsage];
+    public static readonly DataCommand[] Unlisted =
+        [.. WholeShardCommands.All, FieldTimers.Sweep, ObjectCommands.MemoryUsage, .. Scripting.NodeCommands.All];
+
+    private static readonly CommandIndex<DataCommand> Index = new([.. All, .. Unlisted]);
+
+    /// <summary>Null if a shard runs no such command. Case does not matter.</summary>
+    public static DataCommand? Find(ReadOnlySpan<byte> name) => Index.Find(name);
 }

@@ -31,9 +31,9 @@ public sealed record KeyPositions(int First, int Last, int Step = 1, int CountAt
         int last = Last < 0 ? arguments.Count + Last : Math.Min(Last, arguments.Count - 1);
         for (int i = First; First > 0 && i <= last; i += Step) keys.Add(i);
         if (CountAt > 0 && CountAt < arguments.Count && StrictInteger.TryParse(arguments[CountAt], out long count)
-            && count < arguments.Count - CountAt)
+            && count <= (arguments.Count - CountAt - 1) / Math.Max(1, Step))
         {
-            for (int i = 1; i <= count; i++) keys.Add(CountAt + i);
+            for (int i = 0; i < count; i++) keys.Add(CountAt + 1 + i * Math.Max(1, Step));
         }
 
         Finder?.Invoke(arguments, keys);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine.Archive;
+using Cluster.Node.CommandLine.Move;
 using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
@@ -11,12 +12,6 @@ namespace Cluster.Node.CommandLine;
 /// <summary>Dispatches to the verb. A rejected invocation becomes one line on stderr and exit code 2.</summary>
 internal static class ClusterProgram
 {
-    /// <summary>For the process's first moment, so that the second core works while the first sets up the console.</summary>
-    public static void Preload(string[] arguments)
-    {
-        if (WithVerb(arguments)[0] == "node") Preloading.Begin();
-    }
-
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
@@ -33,7 +28,7 @@ internal static class ClusterProgram
             return await parsed.InvokeAsync(InvocationOf(output, errors)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SettingsException or DataFolderInUseException or NodeRefusedException or NewerBuildException
-            or PlatformNotSupportedException)
+            or PlatformNotSupportedException or ApiErrorException)
         {
             return Refuse(errors, e.Message);
         }
@@ -54,11 +49,14 @@ internal static class ClusterProgram
         root.Add(LocalVerb.Create());
         root.Add(StatusVerb.Create());
         root.Add(StatusVerb.CreateNodes());
+        root.Add(TopVerb.Create());
         root.Add(VerifyVerb.Create());
         root.Add(RepairVerb.Create());
         root.Add(UnsafeRecoverVerb.Create());
         root.Add(WalVerb.Create());
         root.Add(ArchiveVerb.Create());
+        root.Add(ImportVerb.Create());
+        root.Add(ExportVerb.Create());
         root.Add(SlotVerb.Create());
         root.Add(SqliteVerb.CreateEmpty());
         root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());

@@ -5,7 +5,7 @@ using Cluster.Node.Local;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`local --nodes N [--data DIR] [-D key=value]…`: N nodes on this machine, each in its own process.</summary>
+/// <summary>`local --nodes N [--data DIR] [--standalone] [-D key=value]…`: N nodes on this machine, each in its own process.</summary>
 internal static class LocalVerb
 {
     public static Command Create()
@@ -18,18 +18,21 @@ internal static class LocalVerb
         };
         var data = SharedOptions.Data();
         var definitions = SharedOptions.Definitions();
-        var command = new Command("local", "Runs a cluster on this machine, for trials and tests.") { nodes, data, definitions };
+        var standalone = SharedOptions.Standalone();
+        var command = new Command("local", "Runs a cluster on this machine, for trials and tests.")
+            { nodes, data, standalone, definitions };
         command.SetAction(async parsed =>
         {
             int count = parsed.GetValue(nodes);
             if (count is < 1 or > 9) throw new SettingsException($"--nodes: expected a number from 1 to 9, got {count}");
-            using var signals = new StopSignals(stopsAtHangUp: true);
-            var plan = LocalPlan.Create(count, parsed.GetValue(definitions)!, parsed.GetValue(data));
+            using var signals = new StopSignals(HangUp.Stops);
+            string[] settings = SharedOptions.WithStandalone(parsed.GetValue(standalone), parsed.GetValue(definitions)!);
+            var plan = LocalPlan.Create(count, settings, parsed.GetValue(data));
             var console = parsed.InvocationConfiguration;
             using var output = new ServerOutput(console.Output, console.Error);
             using var errors = new ServerOutput(console.Error, console.Error);
             await using var cluster = new LocalCluster(plan, output, errors);
-            return await cluster.RunAsync(signals.Asked).ConfigureAwait(false);
+            return await cluster.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
         });
         return command;
     }

@@ -2,10 +2,11 @@ using System.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Node.Local;
+using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>`node [--config FILE]… [--data DIR] [-D key=value]…`: runs one node until it is stopped.</summary>
+/// <summary>`node [--config FILE]… [--data DIR] [--standalone] [-D key=value]…`: runs one node until it is stopped.</summary>
 internal static class NodeVerb
 {
     public static Command Create()
@@ -18,11 +19,13 @@ internal static class NodeVerb
         };
         var data = SharedOptions.Data();
         var definitions = SharedOptions.Definitions();
+        var standalone = SharedOptions.Standalone();
         var withParent = new Option<bool>(LocalProcess.WithParentOption) { Hidden = true };
-        var command = new Command("node", "Runs one node (the default).") { config, data, definitions, withParent };
+        var command = new Command("node", "Runs one node (the default).") { config, data, standalone, definitions, withParent };
         command.SetAction(parsed =>
         {
-            var loaded = SettingsLoader.Load(parsed.GetValue(config)!, parsed.GetValue(definitions)!, parsed.GetValue(data));
+            string[] settings = SharedOptions.WithStandalone(parsed.GetValue(standalone), parsed.GetValue(definitions)!);
+            var loaded = SettingsLoader.Load(parsed.GetValue(config)!, settings, parsed.GetValue(data));
             return RunAsync(loaded, parsed.GetValue(withParent), parsed.InvocationConfiguration);
         });
         return command;
@@ -30,15 +33,20 @@ internal static class NodeVerb
 
     private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, InvocationConfiguration console)
     {
-        using var signals = new StopSignals(withParent);
+        // Under `cluster local` one Ctrl-C arrives twice, from the terminal and from the parent. A second one ends the parent.
+        using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: withParent);
         using var output = new ServerOutput(console.Output, console.Error);
         if (withParent) ParentWatch.Start();
-        await using var host = new NodeHost(loaded, output);
+        var level = LogLevels.Parse(loaded.AkkaConfig.GetString("akka.loglevel")) ?? LogLevel.None;
+        using var log = new LineLog(new ServerOutput(console.Error, console.Error), level, loaded.Settings.Telemetry.LogsJson)
+        {
+            Node = loaded.Settings.NodeName,
+        };
+        using var otlp = loaded.Settings.Telemetry.OtlpEndpoint is null
+            ? null
+            : new OtlpExport(loaded.Settings, level, log.CreateLogger("otlp"));
+        await using var host = new NodeHost(loaded, output, new LoggerFactory(otlp is null ? [log] : [log, otlp])) { OwnsProcess = true };
         await host.StartAsync().ConfigureAwait(false);
-        var running = host.RunAsync(signals.Asked);
-        await Task.WhenAny(running, host.Ready).ConfigureAwait(false);
-        using var idleMemory = IdleMemory.Start();
-        using var affinity = loaded.Settings.LoopAffinity ? LoopAffinity.Start() : null;
-        return await running.ConfigureAwait(false);
+        return await host.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
     }
 }

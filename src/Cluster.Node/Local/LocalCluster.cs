@@ -71,10 +71,11 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
         EndCounted(process, ready);
     }
 
+    /// <summary>A line of JSON has the node's name already.</summary>
     private async Task PumpErrorsAsync(LocalProcess process)
     {
         while (await process.Errors.ReadLineAsync().ConfigureAwait(false) is { } line)
-            await _errors.WriteLineAsync($"{process.Name} | {line}").ConfigureAwait(false);
+            await _errors.WriteLineAsync(line is ['{', ..] ? line : $"{process.Name} | {line}").ConfigureAwait(false);
     }
 
     private void ReadyCounted()

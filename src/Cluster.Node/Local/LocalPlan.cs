@@ -36,6 +36,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
             Define(arguments, "cluster.node-name", name);
             Define(arguments, "cluster.resp.port", Port(settings.Resp.Port, i));
             Define(arguments, "cluster.http.port", Port(settings.Http.Port, i));
+            if (settings.SentinelPort > 0) Define(arguments, "cluster.sentinel.port", Port(settings.SentinelPort, i));
             Define(arguments, "akka.remote.dot-netty.tcp.port", Port(settings.Remoting.Port, i));
             if (settings.SeedNodes.IsEmpty) Define(arguments, SeedNodesKey, Seeds(settings, nodes));
             all.Add(new LocalNode(name, arguments.ToImmutable()));
@@ -62,7 +63,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
     {
         (string Key, int First)[] ranges =
             [("cluster.resp.port", settings.Resp.Port), ("cluster.http.port", settings.Http.Port),
-                ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port)];
+                ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port), ("cluster.sentinel.port", settings.SentinelPort)];
         foreach (var (key, first) in ranges)
             if (first + nodes - 1 > 65535)
                 throw new SettingsException($"{key}: {nodes} nodes need the ports {first} to {first + nodes - 1}");

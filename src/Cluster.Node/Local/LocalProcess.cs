@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
+using Cluster.Node.Hosting;
 
 namespace Cluster.Node.Local;
 
@@ -50,7 +51,7 @@ internal sealed class LocalProcess : IDisposable
     /// <summary>SIGTERM: a clean stop.</summary>
     public void AskToStop()
     {
-        if (!_process.HasExited) NativeSignals.Send(_process.Id, NativeSignals.Terminate);
+        if (!_process.HasExited) StopSignals.Send(_process.Id, StopSignals.SIGTERM);
     }
 
     public void Kill()

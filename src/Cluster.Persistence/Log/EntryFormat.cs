@@ -35,7 +35,8 @@ internal static class EntryFormat
     public static int HeadLength(string persistenceId) => HeadBytes + Encoding.UTF8.GetByteCount(persistenceId);
 
     public static long EntryLength(EntryContent entry) =>
-        EntryHeaderBytes + BodyFixedBytes + Utf8(entry.Writer) + Utf8(entry.Manifest) + Utf8(entry.PayloadManifest) + entry.Payload.Length;
+        EntryHeaderBytes + BodyFixedBytes + Utf8(entry.Writer) + Utf8(entry.Manifest) + Utf8(entry.PayloadManifest) + entry.Payload.Length
+        + entry.Tags.Sum(static tag => 4L + Utf8(tag));
 
     /// <summary>Length of the record's payload; may be more than a record can hold.</summary>
     public static long WriteLength(EntryBatch batch)
@@ -69,6 +70,7 @@ internal static class EntryFormat
         BinaryPrimitives.WriteInt32LittleEndian(body[at..], entry.Payload.Length);
         entry.Payload.Span.CopyTo(body[(at + 4)..]);
         at += 4 + entry.Payload.Length;
+        foreach (string tag in entry.Tags) at += WriteText(body[at..], tag);
         BinaryPrimitives.WriteInt32LittleEndian(target, at);
         BinaryPrimitives.WriteUInt32LittleEndian(target[4..], Crc32C.Compute(body[..at]));
         return EntryHeaderBytes + at;
@@ -90,7 +92,10 @@ internal static class EntryFormat
             BinaryPrimitives.ReadInt64LittleEndian(body[8..]),
             BinaryPrimitives.ReadInt32LittleEndian(body[16..]),
             Text(), Text(), Text(), Bytes());
-        return rest.IsEmpty ? content : throw new InvalidDataException("A persistence log entry has trailing bytes.");
+        if (rest.IsEmpty) return content;
+        List<string> tags = [];
+        while (!rest.IsEmpty) tags.Add(Text());
+        return content with { Tags = tags };
 
         string Text() => Encoding.UTF8.GetString(Bytes().Span);
 

@@ -10,6 +10,10 @@ internal sealed class History(string persistenceId)
 {
     private readonly List<LogEntry> _entries = [];
 
+    // Not stored: no writer outlives the process.
+    private string? _writer;
+    private string? _formerWriter;
+
     public string PersistenceId { get; } = persistenceId;
 
     public long Highest { get; set; }
@@ -22,7 +26,18 @@ internal sealed class History(string persistenceId)
     /// <summary>Whether releasing the deleted entries would lose Highest unless a floor record stores it.</summary>
     public bool NeedsFloor => Highest > 0 && (_entries.Count == 0 || _entries[^1].SequenceNr < Highest);
 
-    /// <summary>If two writers use the same sequence number, their entries stay in write order.</summary>
+    /// <summary>
+    /// Whether the event's writer has missed another's events. The number alone does not always show that, because a rejected write
+    /// makes its writer skip numbers.
+    /// </summary>
+    public bool IsStale(EntryContent next) => next.SequenceNr <= Highest || next.Writer == _formerWriter;
+
+    public void NoteWriter(string writer)
+    {
+        if (writer != _writer) (_formerWriter, _writer) = (_writer, writer);
+    }
+
+    /// <summary>Entries with the same sequence number stay in write order.</summary>
     public void Add(LogEntry entry)
     {
         int at = _entries.Count;

@@ -11,6 +11,7 @@ namespace Cluster.Persistence.Log;
 /// I2 A batch is one record, so it is atomic.
 /// I3 The index equals a replay of the log. A read first waits until the data that it sees is synced.
 /// I4 A failed log rejects everything until it is reopened, so no read returns data that may be lost.
+/// I5 A fenced batch is appended only above the highest number of its history, synced or not.
 /// </summary>
 internal sealed partial class PersistenceLog : ILogListener
 {
@@ -63,14 +64,15 @@ internal sealed partial class PersistenceLog : ILogListener
     public static PersistenceLog Open(PersistenceLogOptions options) => new(options);
 
     /// <summary>
-    /// Appends each batch atomically. Throws <see cref="WriteRefusedException"/> if nothing was appended. The caller checks the batch
-    /// sizes.
+    /// Appends each batch atomically. Throws <see cref="WriteRefusedException"/> or <see cref="StaleWriterException"/> if nothing
+    /// was appended. The caller checks the batch sizes.
     /// </summary>
     public Task Write(IReadOnlyList<EntryBatch> batches)
     {
         lock (_gate)
         {
             ThrowIfFailed();
+            foreach (EntryBatch batch in batches) ThrowIfStale(batch); // I5
             ThrowIfNoRoom();
             foreach (EntryBatch batch in batches) Append(batch);
             Task done = Flush();
@@ -212,6 +214,7 @@ internal sealed partial class PersistenceLog : ILogListener
         Lsn lsn = _log.Commit(out RecordLocation location);
         _index.CountRecord(lsn, location);
         History history = _index.HistoryOf(batch.PersistenceId);
+        if (batch.IsFenced) history.NoteWriter(batch.Entries[0].Writer);
         int at = RecordFormat.HeaderBytes + EntryFormat.HeadLength(batch.PersistenceId);
         for (int i = 0; i < batch.Entries.Count; i++)
         {
@@ -267,6 +270,12 @@ internal sealed partial class PersistenceLog : ILogListener
     private void ThrowIfFailed()
     {
         if (_failure is not null) throw _failure;
+    }
+
+    private void ThrowIfStale(EntryBatch batch)
+    {
+        if (batch.IsFenced && _index.Find(batch.PersistenceId) is { } history && history.IsStale(batch.Entries[0]))
+            throw new StaleWriterException(batch.PersistenceId, batch.Entries[0].SequenceNr, history.Highest);
     }
 
     private void ThrowIfNoRoom()

@@ -12,10 +12,11 @@ namespace Cluster.Sqlite.Capture;
 ///     wal-index. The previous pin is released only after the change is stored.
 ///     The one exception is a pin on frames that are not backfilled. Such a reader prevents any restart for as long as it is open.
 /// I2. No checkpoint backfills past a reader, and the WAL restarts only when all of it is backfilled. So by I1, new salts mean that
-///     the previous WAL was captured to its end.
+///     the previous WAL was captured to its end. That rests on locks, which a process can lose, so each restart is checked.
 /// I3. Only frames that the wal-index lists are read. A killed writer can leave a valid commit after them, which SQLite overwrites.
-/// I4. A position from before the first pin is used only if the WAL proves that no commit was missed. Otherwise a full copy follows.
-/// I5. No delta follows a write to the database file that is seen to come from outside SQLite. A checkpoint can hide such a write.
+/// I4. After a time without an effective pin, a delta follows only if every page outside the WAL matches its checksum.
+/// I5. A write to the database file from outside SQLite leads to a full copy. The file's stamp shows it at once. If a checkpoint hides it
+///     there, the audit finds it within one round.
 /// </summary>
 internal sealed class DatabaseCapture : IDisposable
 {
@@ -25,13 +26,15 @@ internal sealed class DatabaseCapture : IDisposable
     private readonly string _path;
     private readonly TimeSpan _busyTimeout;
     private readonly (ulong Database, ulong Wal, ulong Index) _inodes;
+    private readonly PageChecksums _checksums;
+    private readonly PageAudit _audit;
     private SqliteConnection _pin;
     private SqliteConnection _spare;
     private SqliteConnection? _writer;
     private CapturePosition? _position;
     private WalIndex _index;
     private DatabaseStamp? _stamp;
-    private bool _isModified;
+    private volatile bool _isModified;
     private bool _isOverwritten;
     private bool _isPinned;
     private bool _isPinAhead;
@@ -39,15 +42,23 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>A lower bound of the pin's frame.</summary>
     private uint _pinnedFrames;
 
-    private DatabaseCapture(string path, TimeSpan busyTimeout, CapturePosition? resume)
+    /// <summary>The WAL that the pin was taken in.</summary>
+    private ulong _pinnedSalt;
+
+    /// <summary>The database file's time from before the pin, if the WAL was backfilled. Only such a pin allows a restart.</summary>
+    private DateTime? _restartableAt;
+
+    private DatabaseCapture(string path, TimeSpan busyTimeout, PageChecksums checksums, CapturePosition? resume, TimeProvider time)
     {
-        (_path, _busyTimeout, _position) = (path, busyTimeout, resume);
+        (_path, _busyTimeout, _checksums, _position) = (path, busyTimeout, checksums, resume);
         try
         {
             _pin = Connect();
             _spare = Connect();
             PageSize = int.Parse(_pin.Execute("PRAGMA page_size")!, CultureInfo.InvariantCulture);
             _inodes = ReadInodes();
+            _audit = new PageAudit(checksums, PageSize, time);
+            checksums.WalInode = _inodes.Wal;
         }
         catch
         {
@@ -77,8 +88,16 @@ internal sealed class DatabaseCapture : IDisposable
         }
     }
 
+    private DateTime ModifiedAt => File.GetLastWriteTimeUtc(_pin.FilePath);
+
+    /// <summary>I2. A pin that allows a restart blocks all backfilling, and no frame leaves the WAL without being backfilled.</summary>
+    private bool IsRestartHarmless => _restartableAt == ModifiedAt;
+
     /// <summary>Switches the database to WAL mode.</summary>
-    public static DatabaseCapture Open(string path, TimeSpan busyTimeout, CapturePosition? resume = null) => new(path, busyTimeout, resume);
+    /// <param name="checksums">Of the pages at <paramref name="resume"/>. The caller disposes them.</param>
+    public static DatabaseCapture Open(
+        string path, TimeSpan busyTimeout, PageChecksums checksums, CapturePosition? resume = null, TimeProvider? time = null) =>
+        new(path, busyTimeout, checksums, resume, time ?? TimeProvider.System);
 
     /// <summary>Null unless the database file was deleted or replaced without its WAL.</summary>
     public OrphanedWal? FindOrphanedWal()
@@ -90,30 +109,35 @@ internal sealed class DatabaseCapture : IDisposable
         return isOld && wal == _inodes.Wal ? found : null;
     }
 
-    /// <summary>Declares that the target has the present content.</summary>
+    /// <summary>Declares that the target and the checksums have the present content.</summary>
     public void AssumeCaptured() => Capture(static _ => { });
 
     /// <summary>Makes the next capture a full copy.</summary>
     public void ForgetPosition() => _position = null;
 
-    /// <summary>False if nothing was committed since the last capture. If <paramref name="store"/> throws, the position stays.</summary>
-    public bool Capture(Action<DatabaseChange> store)
+    /// <summary>False if nothing was committed since the last capture. If <paramref name="store"/> throws, nothing is lost.</summary>
+    /// <param name="audit">False while writers wait.</param>
+    public bool Capture(Action<DatabaseChange> store, bool audit = true)
     {
         try
         {
-            uint framesBefore = _spare.File.ReadWalIndex()?.Frames ?? 0;
+            uint framesBefore = _spare.File.Index.Read()?.Frames ?? 0;
+            var modifiedAt = ModifiedAt;
             BeginRead();
             var stamp = CompareStamp();
+            var change = _isOverwritten ? null : FindChange(audit);
             if (_isOverwritten) throw new InvalidDataException($"{_path} was overwritten outside SQLite");
-            var change = FindChange();
             if (change is not null)
             {
+                // A full copy that fails has replaced some of the checksums, so no delta may follow it.
+                if (change.FullCopyReason is not null) _position = null;
                 store(change);
                 _position = change.Position;
             }
 
             (_pin, _spare, _isPinned, _isPinAhead) = (_spare, _pin, true, false); // I1
             _pinnedFrames = Math.Min(framesBefore, _index.Frames);
+            (_pinnedSalt, _restartableAt) = (_index.Salt, IsComplete(_index) ? modifiedAt : null);
             (_stamp, _isModified) = (stamp, false);
             return change is not null;
         }
@@ -129,10 +153,17 @@ internal sealed class DatabaseCapture : IDisposable
         var reader = Connect();
         try
         {
-            reader.SkipCheckpointOnClose();
             reader.BeginRead();
             Capture(store);
-            return (ChangeOf(reader, _index.Backfilled, 0, "snapshot"), reader);
+            ulong captured = _checksums.Digest;
+            return (ChangeOf(reader, _index.Backfilled, 0, "snapshot", CheckDigest), reader);
+
+            void CheckDigest(ulong digest)
+            {
+                if (digest == captured) return;
+                _isModified = true;
+                throw new IOException($"{_path} was damaged, or modified outside SQLite");
+            }
         }
         catch
         {
@@ -172,12 +203,14 @@ internal sealed class DatabaseCapture : IDisposable
     /// </summary>
     public void FollowRestart()
     {
-        if (!_isPinned || _isPinAhead || _spare.File.ReadWalIndex() is not { Frames: > 0 } index || index.Salt == _index.Salt) return;
+        if (!_isPinned || _isPinAhead || _spare.File.Index.Read() is not { Frames: > 0 } index || index.Salt == _index.Salt) return;
+        if (!IsRestartHarmless) return;
         try
         {
             // The old pin keeps these frames from being backfilled until the new one is taken (I1).
             _spare.BeginRead();
             (_pin, _spare, _isPinAhead, _pinnedFrames) = (_spare, _pin, true, index.Frames);
+            (_pinnedSalt, _restartableAt) = (index.Salt, null);
         }
         finally
         {
@@ -187,26 +220,41 @@ internal sealed class DatabaseCapture : IDisposable
         Backfill();
     }
 
-    /// <summary>Closes without the checkpoint that the last connection makes. The WAL may no longer belong to the file.</summary>
+    /// <summary>Closes a database whose WAL may no longer belong to the file.</summary>
     public void Abandon()
     {
         using (this)
         {
-            _pin.SkipCheckpointOnClose();
-
             // Our connections kept the WAL of a replaced database alive, and SQLite would apply it to the new file.
             // It is emptied into the old file, unless it has new commits, which may be the new database's.
             // An overwritten file is the new database, so no frame may be copied into it.
             var now = ReadInodes();
             bool isSameFile = now.Database == _inodes.Database;
             if ((isSameFile && !_isOverwritten) || now.Wal != _inodes.Wal) return;
-            if (_spare.File.ReadWalIndex() is not { } index || (index.Salt, index.Frames) != (_index.Salt, _index.Frames)) return;
+            if (_spare.File.Index.Read() is not { } index || (index.Salt, index.Frames) != (_index.Salt, _index.Frames)) return;
             if (isSameFile && !IsComplete(index)) return;
             _pin.Rollback();
             _spare.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
         }
     }
 
+    /// <summary>
+    /// Closes, and empties the WAL if it is captured and unused. SQLite would apply it to any file that takes the database's place.
+    /// It is not deleted, because the connections of a second SQLite library in this process cannot be seen.
+    /// </summary>
+    public void Close()
+    {
+        using (this)
+        {
+            // The pin keeps frames that are not captured from being backfilled.
+            if (!_isPinned || _isPinAhead || IsReplaced || !IsComplete(Backfill())) return;
+            _pin.Rollback();
+            _spare.SetBusyTimeout(TimeSpan.Zero);
+            _spare.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+        }
+    }
+
+    /// <summary>Leaves the files as they are.</summary>
     public void Dispose()
     {
         _writer?.Dispose();
@@ -216,9 +264,7 @@ internal sealed class DatabaseCapture : IDisposable
 
     private static bool IsComplete(WalIndex? index) => index is { } known && known.Backfilled == known.Frames;
 
-    /// <summary>An inode is not reused while its file is open.</summary>
-    private (ulong Database, ulong Wal, ulong Index) ReadInodes() =>
-        (FileStatus.Of(_path).Inode, FileStatus.Of(_pin.FilePath + "-wal").Inode, FileStatus.Of(_pin.FilePath + "-shm").Inode);
+    private (ulong Database, ulong Wal, ulong Index) ReadInodes() => FileStatus.InodesOf(_path, _pin);
 
     /// <summary>I5. A new time alone may come from `touch`, so it costs only a full copy. Returns the present stamp.</summary>
     private DatabaseStamp? CompareStamp()
@@ -245,20 +291,19 @@ internal sealed class DatabaseCapture : IDisposable
 
         bool Attempt()
         {
-            Capture(store);
+            Capture(store, audit: false);
             if (!IsComplete(Backfill())) return false;
 
             // A reader that starts on a backfilled WAL does not prevent its restart.
-            Capture(store);
+            Capture(store, audit: false);
             return true;
         }
     }
 
     private WalIndex? Backfill()
     {
-        // The result is "busy" while another connection runs a checkpoint.
-        Poll(() => _spare.Execute("PRAGMA wal_checkpoint(PASSIVE)") == "0");
-        return _spare.File.ReadWalIndex();
+        Poll(_spare.Backfill);
+        return _spare.File.Index.Read();
     }
 
     /// <summary>SQLite's own busy handler backs off to 100 ms, and so rarely finds a gap between busy writers.</summary>
@@ -281,65 +326,64 @@ internal sealed class DatabaseCapture : IDisposable
         {
             // SQLite repairs a torn header here, or fails.
             _spare.BeginRead();
-            index = _spare.File.ReadWalIndex();
+            index = _spare.File.Index.Read();
         }
         while (index is null);
         _index = index.Value;
     }
 
-    private DatabaseChange? FindChange()
+    private DatabaseChange? FindChange(bool audit)
     {
         if (_position is not { } last) return FullCopy("there is no earlier position");
         if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
         if (_isModified) return FullCopy("the database file was modified outside SQLite"); // I5
-        if (!_isPinned && !CanResume(last)) return FullCopy("the WAL was reset while the database was not being replicated"); // I4
         if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
             throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");
 
-        uint after = last.Salt == _index.Salt ? last.Frames : 0; // I2
+        bool isProtected = _isPinned && (_index.Salt == _pinnedSalt || IsRestartHarmless); // I2
+        uint after = last.Salt == _index.Salt && (isProtected || IsInWal(last)) ? last.Frames : 0;
         if (after > _index.Frames) return FullCopy("the WAL lost committed frames");
+
+        uint pages = CountPages(_spare);
+        var settled = new SettledPages(_spare.File, Math.Min(pages, last.Pages), Math.Min(after, _index.Backfilled), _index.Frames);
+        if (!isProtected && ((after == _index.Frames && pages != last.Pages) || !_audit.MatchesAll(settled))) // I4
+        {
+            // If the WAL has every commit since the position, it is the file that is wrong.
+            _isOverwritten = after > 0;
+            return FullCopy(_isPinned
+                ? "a checkpoint ignored the replicator's locks. A second SQLite library in this process does that, and can corrupt the file"
+                : "the database changed while it was not being replicated");
+        }
+
+        if (isProtected && audit && !_audit.MatchesNext(settled, ModifiedAt)) // I5
+            return FullCopy("the database file was damaged, or modified outside SQLite");
+        _position = last with { Frames = after };
         return after == _index.Frames ? null : ChangeOf(_spare, after, last.Pages, null);
     }
 
-    private bool CanResume(CapturePosition position)
+    private bool IsInWal(CapturePosition position)
     {
-        if (position.Frames == 0) return false;
+        if (position.Frames == 0 || position.Frames > _index.Frames) return false;
         using var wal = DatabaseChange.OpenWal(_spare);
-
-        // A restart adds 1 to the first salt and overwrites the file from the top. If our frame is intact and a frame of an even
-        // older WAL follows it, our WAL ended there. The end of the file proves nothing, because journal_size_limit truncates it.
-        bool isContinued = position.Salt == _index.Salt
-            ? position.Frames <= _index.Frames
-            : (_index.Salt >> 32) == (position.Salt >> 32) + 1
-                && SqliteWalReader.ReadSeal(wal, position.Frames + 1, PageSize) is { Salt: var next and not 0 } && next != position.Salt;
-        return isContinued && SqliteWalReader.ReadSeal(wal, position.Frames, PageSize) == (position.Salt, position.Checksum);
+        return SqliteWalReader.ReadSeal(wal, position.Frames, PageSize) == (position.Salt, position.Checksum);
     }
+
+    private uint CountPages(SqliteConnection reader) =>
+        _index.Frames > 0 ? _index.Pages : uint.Parse(reader.Execute("PRAGMA page_count")!, CultureInfo.InvariantCulture);
 
     private DatabaseChange FullCopy(string reason) => ChangeOf(_spare, _index.Backfilled, 0, reason);
 
-    private DatabaseChange ChangeOf(SqliteConnection reader, uint afterFrame, uint knownPages, string? fullCopyReason)
-    {
-        uint pages = _index.Frames > 0 ? _index.Pages : uint.Parse(reader.Execute("PRAGMA page_count")!, CultureInfo.InvariantCulture);
-        var position = new CapturePosition(_index.Salt, _index.Frames, _index.Checksum, pages, _inodes.Database); // I3
-        return new(reader, afterFrame, knownPages) { PageSize = PageSize, Position = position, FullCopyReason = fullCopyReason };
-    }
-
-    private SqliteConnection Connect()
-    {
-        var connection = SqliteConnection.Open(_path, _busyTimeout);
-        try
+    /// <param name="checkDigest">For pages that are captured already.</param>
+    private DatabaseChange ChangeOf(
+        SqliteConnection reader, uint afterFrame, uint knownPages, string? fullCopyReason, Action<ulong>? checkDigest = null) =>
+        new(reader, afterFrame, knownPages)
         {
-            connection.PersistWal();
-            if (connection.Execute("PRAGMA journal_mode=wal") != "wal") throw new IOException($"{_path} cannot be switched to WAL mode");
+            PageSize = PageSize,
+            Position = new CapturePosition(_index.Salt, _index.Frames, _index.Checksum, CountPages(reader), _inodes.Database), // I3
+            FullCopyReason = fullCopyReason,
+            Checksums = checkDigest is null ? _checksums : null,
+            CheckDigest = checkDigest,
+        };
 
-            // The first read opens the WAL and its index.
-            connection.Execute("PRAGMA schema_version");
-            return connection;
-        }
-        catch
-        {
-            connection.Dispose();
-            throw;
-        }
-    }
+    private SqliteConnection Connect() => SqliteConnection.OpenWal(_path, _busyTimeout);
 }

@@ -19,6 +19,12 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     /// <summary>Null for a delta.</summary>
     public required string? FullCopyReason { get; init; }
 
+    /// <summary>Reading the pages brings these up to date.</summary>
+    public PageChecksums? Checksums { get; init; }
+
+    /// <summary>Gets the sum of the checksums of the pages that were read, and throws to reject them.</summary>
+    public Action<ulong>? CheckDigest { get; init; }
+
     /// <summary>The size of the database in pages.</summary>
     public uint Commit => Position.Pages;
 
@@ -35,6 +41,8 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
         var map = new WalPageMap(wal, PageSize, afterFrame, Position.Frames);
         if (!map.TryLoad(Position.Salt, Position.Checksum)) throw Overwritten(wal);
 
+        if (FullCopyReason is not null) Checksums?.Clear();
+        ulong digest = 0;
         var file = reader.File;
         uint lockPage = LtxFormat.LockPage(PageSize);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(DatabaseFile.ReadBytesMax);
@@ -48,7 +56,11 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
             else file.Read(buffer.AsSpan(0, count * PageSize), (number - 1L) * PageSize);
             for (int i = 0; i < count; i++, number++)
             {
-                if (number != lockPage) page(number, buffer.AsSpan(i * PageSize, PageSize));
+                if (number == lockPage) continue;
+                var content = buffer.AsSpan(i * PageSize, PageSize);
+                Checksums?.Set(number, content);
+                if (CheckDigest is not null) digest += PageChecksums.Of(number, content);
+                page(number, content);
             }
         }
 
@@ -57,6 +69,8 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
         // The first capture after a resume may read backfilled frames, which no lock protects. A restart rewrites the header first.
         wal.Position = 0;
         if (WalBytes > 0 && SqliteWalReader.Open(wal)?.Salt != Position.Salt) throw Overwritten(wal);
+        CheckDigest?.Invoke(digest);
+        Checksums?.Commit(Commit);
     }
 
     public void WriteLtx(

@@ -1,20 +1,9 @@
-using System.Buffers.Binary;
-using Cluster.Storage.Sqlite;
 using SQLitePCL;
 
 namespace Cluster.Sqlite.Capture;
 
-/// <summary>What SQLite has published about its WAL.</summary>
-/// <param name="Salt">Identifies the WAL between two restarts.</param>
-/// <param name="Frames">The committed frames.</param>
-/// <param name="Checksum">The running checksum of the last committed frame.</param>
-/// <param name="Pages">The size of the database. It is only set if there are frames.</param>
-/// <param name="Backfilled">The frames that checkpoints have copied to the database file.</param>
-/// <param name="MayBeBackfilling">A checkpoint has begun and not finished. SQLite also assumes so after it has rebuilt the index.</param>
-internal readonly record struct WalIndex(ulong Salt, uint Frames, ulong Checksum, uint Pages, uint Backfilled, bool MayBeBackfilling);
-
 /// <summary>
-/// Reads the database file and the wal-index through a connection's sqlite3_file.
+/// Reaches the database file and the wal-index through a connection's sqlite3_file.
 /// Closing a descriptor of our own on either file would drop every POSIX lock that the process holds on it.
 /// </summary>
 internal readonly unsafe struct DatabaseFile(nint file, string path)
@@ -26,10 +15,14 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
     private const int ReadMethod = 2;
     private const int FileSizeMethod = 6;
     private const int ShmMapMethod = 13;
+    private const int ShmLockMethod = 14;
 
-    private const int IndexRegionBytes = 32768;
-    private const int IndexHeaderBytes = 48;
-    private const int BackfillAttemptedAt = 128;
+    // Flags of xShmLock.
+    private const int Unlock = 1;
+    private const int Lock = 2;
+    private const int Exclusive = 8;
+
+    public WalIndexMemory Index => new(this);
 
     public long Length
     {
@@ -51,29 +44,25 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
         }
     }
 
-    /// <summary>Null while a writer updates the header, or if one died doing so. The connection must have read in WAL mode.</summary>
-    public WalIndex? ReadWalIndex()
+    /// <summary>Empty if the region does not exist.</summary>
+    public Span<byte> MapIndex(int region, bool extend = false)
     {
-        byte* region;
-        Check(((delegate* unmanaged<nint, int, int, int, byte**, int>)Method(ShmMapMethod))(file, 0, IndexRegionBytes, 0, &region));
-        if (region is null) return null;
-
-        // Writers update the second copy of the header first. So equal copies mean that no update overlapped these reads.
-        Span<byte> header = stackalloc byte[IndexHeaderBytes];
-        new ReadOnlySpan<byte>(region, IndexHeaderBytes).CopyTo(header);
-        Interlocked.MemoryBarrier();
-        uint backfilled = *(uint*)(region + (2 * IndexHeaderBytes)), attempted = *(uint*)(region + BackfillAttemptedAt);
-        Interlocked.MemoryBarrier();
-        if (header[12] == 0 || !header.SequenceEqual(new ReadOnlySpan<byte>(region + IndexHeaderBytes, IndexHeaderBytes))) return null;
-        if (SqliteWalReader.Extend(0, header[..40], bigEndian: false) != ReadChecksum(header[40..])) return null;
-
-        uint frames = BitConverter.ToUInt32(header[16..]), pages = BitConverter.ToUInt32(header[20..]);
-        ulong salt = BinaryPrimitives.ReadUInt64BigEndian(header[32..]);
-        return new WalIndex(
-            salt, frames, ReadChecksum(header[24..]), pages, Math.Min(backfilled, frames), attempted != backfilled || backfilled > frames);
+        byte* start;
+        var map = (delegate* unmanaged<nint, int, int, int, byte**, int>)Method(ShmMapMethod);
+        Check(map(file, region, WalIndexMemory.RegionBytes, extend ? 1 : 0, &start));
+        return start is null ? default : new Span<byte>(start, WalIndexMemory.RegionBytes);
     }
 
-    private static ulong ReadChecksum(ReadOnlySpan<byte> words) => ulong.RotateLeft(BitConverter.ToUInt64(words), 32);
+    public bool TryLockIndex(int first, int count = 1) => TryChangeLocks(first, count, Lock);
+
+    public void UnlockIndex(int first, int count = 1) => TryChangeLocks(first, count, Unlock);
+
+    private bool TryChangeLocks(int first, int count, int change)
+    {
+        int code = ((delegate* unmanaged<nint, int, int, int, int>)Method(ShmLockMethod))(file, first, count, change | Exclusive);
+        if (code != raw.SQLITE_BUSY) Check(code);
+        return code == raw.SQLITE_OK;
+    }
 
     private nint Method(int position) => (*(nint**)file)[position];
 

@@ -9,9 +9,9 @@ internal sealed record DatabaseStamp(WalIndex Index, long Bytes, DateTime Modifi
     /// <summary>Null if a checkpoint may be writing, or if the file is missing.</summary>
     public static DatabaseStamp? Read(SqliteConnection connection)
     {
-        return connection.File.ReadWalIndex() is { } before
+        return connection.File.Index.Read() is { } before
             && new FileInfo(connection.FilePath) is { Exists: true } file
-            && connection.File.ReadWalIndex() is { MayBeBackfilling: false } after
+            && connection.File.Index.Read() is { MayBeBackfilling: false } after
             && (before.Salt, before.Backfilled) == (after.Salt, after.Backfilled)
             ? new DatabaseStamp(after, file.Length, file.LastWriteTimeUtc)
             : null;

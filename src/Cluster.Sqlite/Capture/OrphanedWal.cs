@@ -11,6 +11,20 @@ internal sealed record OrphanedWal(string Path, ulong Salt)
     /// <summary>False once the WAL is deleted, emptied or restarted.</summary>
     public bool Exists => At(Path) == this;
 
+    public string Advice => $"the database was replaced, and {Path} is left from the old one. Stop the application and delete the -wal and "
+        + "-shm files. If they do belong to this database, stop the replicator and delete its meta folder instead";
+
+    /// <summary>The WAL of an earlier run, if the database file has changed and the WAL has not. Both change in a copied folder.</summary>
+    /// <param name="walInode">0 if unknown.</param>
+    public static OrphanedWal? LeftFrom(CapturePosition position, ulong walInode, string database)
+    {
+        if (FileStatus.Of(database).Inode == position.Inode || At(SqliteRestore.FullPath(database) + "-wal") is not { } wal) return null;
+
+        // A restart adds 1 to the first salt.
+        bool isContinued = (wal.Salt >> 32) - (position.Salt >> 32) <= 1;
+        return isContinued && (walInode == 0 || walInode == FileStatus.Of(wal.Path).Inode) ? wal : null;
+    }
+
     /// <summary>Null if there is no valid WAL.</summary>
     public static OrphanedWal? At(string path)
     {

@@ -8,14 +8,17 @@ internal sealed class SqliteException(string path, int code, string reason) : IO
     /// <summary>SQLite's result code.</summary>
     public int Code { get; } = code;
 
-    public bool IsDamage => Code is raw.SQLITE_IOERR or raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
+    public bool IsBusy => Code == raw.SQLITE_BUSY;
+
+    public bool IsMalformed => Code is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
+
+    public bool IsDamage => IsMalformed || Code == raw.SQLITE_IOERR;
 }
 
 /// <summary>A connection through the process's one SQLite library. Two libraries in a process would release each other's locks.</summary>
 internal sealed unsafe class SqliteConnection : IDisposable
 {
     private const int FilePointerControl = 7;
-    private const int PersistWalControl = 10;
 
     /// <summary>SQLitePCLRaw does not wrap sqlite3_file_control.</summary>
     private static readonly Lazy<nint> FileControl = new(() => NativeLibrary.GetExport(
@@ -67,6 +70,26 @@ internal sealed unsafe class SqliteConnection : IDisposable
         return connection;
     }
 
+    /// <summary>Switches the database to WAL mode. Closing the connection leaves the WAL as it is.</summary>
+    public static SqliteConnection OpenWal(string path, TimeSpan busyTimeout)
+    {
+        var connection = Open(path, busyTimeout);
+        try
+        {
+            raw.sqlite3_db_config(connection._handle, raw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, out _);
+            if (connection.Execute("PRAGMA journal_mode=wal") != "wal") throw new IOException($"{path} cannot be switched to WAL mode");
+
+            // The first read opens the WAL and its index.
+            connection.Execute("PRAGMA schema_version");
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Checks the file's magic. It takes no lock, and leaves the locks of this process's other connections intact.</summary>
     public static bool IsDatabase(string path)
     {
@@ -97,14 +120,12 @@ internal sealed unsafe class SqliteConnection : IDisposable
         if (raw.sqlite3_get_autocommit(_handle) == 0) Execute("ROLLBACK");
     }
 
-    /// <summary>If this is the last connection to close, it checkpoints the WAL but does not delete it.</summary>
-    public void PersistWal()
+    /// <summary>A passive checkpoint. False while another connection runs one.</summary>
+    public bool Backfill()
     {
-        int on = 1;
-        Control(PersistWalControl, &on);
+        int code = raw.sqlite3_wal_checkpoint_v2(_handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out _, out _);
+        return code is raw.SQLITE_OK or raw.SQLITE_BUSY ? code == raw.SQLITE_OK : throw Error(code);
     }
-
-    public void SkipCheckpointOnClose() => raw.sqlite3_db_config(_handle, raw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, out _);
 
     public void Dispose() => _handle.Dispose();
 

@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
@@ -98,7 +99,7 @@ internal sealed class ReplicaCompactor(IReplicaStore store, string? temporaryFol
     private async Task<LtxFileInfo> MergeAsync(int level, LtxFileInfo[] files, CancellationToken cancellation)
     {
         using var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), temporaryFolder, cancellation);
-        var merge = await BlockingWork.RunAsync(() => inputs.Open(files), cancellation).ConfigureAwait(false);
+        var merge = await WorkerPool.Shared.RunAsync(() => inputs.Open(files), cancellation).ConfigureAwait(false);
         return await store.WriteAsync(level, merge.Header.MinTxId, merge.Header.MaxTxId, merge.Header.Timestamp,
             target => merge.WriteTo(target, temporaryFolder, cancellation), cancellation).ConfigureAwait(false);
     }

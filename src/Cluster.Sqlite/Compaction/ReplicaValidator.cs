@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 
@@ -32,7 +33,7 @@ internal static class ReplicaValidator
     public static async Task VerifyAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
     {
         using var content = await store.OpenAsync(file, cancellation).ConfigureAwait(false);
-        await BlockingWork.RunAsync(() =>
+        await WorkerPool.Shared.RunAsync(() =>
         {
             using var decoder = new LtxDecoder(content);
             file.CheckName(decoder.Header);

@@ -1,4 +1,5 @@
 using Cluster.Sqlite.Capture;
+using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
@@ -56,6 +57,17 @@ internal sealed class DatabaseMonitor(
         return isDone;
     });
 
+    /// <summary>It does not open the database, so it can run before an application is started.</summary>
+    public void RejectOrphanedWal()
+    {
+        lock (_lock)
+        {
+            if (_orphanedWal is { Exists: true }) throw new IOException(_orphanedWal.Advice);
+            if (staging.Position?.Wal is not { } last || !SqliteRestore.HasContent(path)) return;
+            if (OrphanedWal.LeftFrom(last, staging.Checksums.WalInode, path) is { } wal) throw new IOException(wal.Advice);
+        }
+    }
+
     public void FollowRestart()
     {
         lock (_lock) _capture?.FollowRestart();
@@ -101,7 +113,9 @@ internal sealed class DatabaseMonitor(
                 catch (Exception e) when (e is InvalidDataException || (e is SqliteException { IsDamage: true } && _capture is not null))
                 {
                     _orphanedWal = _capture?.FindOrphanedWal();
-                    if (e is InvalidDataException) staging.ForgetWal();
+
+                    // The position is how the next start recognizes an orphaned WAL.
+                    if (e is InvalidDataException && _orphanedWal is null) staging.ForgetWal();
 
                     // SQLite rebuilds the wal-index once all connections are closed.
                     Interlocked.Exchange(ref _capture, null)?.Abandon();
@@ -128,19 +142,28 @@ internal sealed class DatabaseMonitor(
         _isMissing = !SqliteRestore.HasContent(path);
         if (_isMissing && !wasMissing) options.Logger.LogWarning("{Path}: the database does not exist yet; waiting for it", path);
         if (_isMissing) return null;
-        if (_orphanedWal is { Exists: true } wal)
+        RejectOrphanedWal();
+        var resume = staging.Checksums.Digest == position.Digest ? position.Wal : null;
+        try
         {
-            throw new IOException($"the database was replaced, and {wal.Path} is left from the old one. Stop the application and delete "
-                + "the -wal and -shm files. If they do belong to this database, restart the replicator instead");
+            return _capture = DatabaseCapture.Open(path, options.BusyTimeout, staging.Checksums, resume, _time);
         }
-
-        return _capture = DatabaseCapture.Open(path, options.BusyTimeout, position.Wal);
+        catch (SqliteException e) when (e.IsMalformed && OrphanedWal.At(SqliteRestore.FullPath(path) + "-wal") is { } wal)
+        {
+            throw new IOException($"{e.Message}. If another file was copied over it, delete {wal.Path} and the -shm file", e);
+        }
     }
 
     private void Close()
     {
-        _capture?.Dispose();
-        _capture = null;
+        try
+        {
+            Interlocked.Exchange(ref _capture, null)?.Close();
+        }
+        catch (Exception e) when (e is IOException or StorageException)
+        {
+            options.Logger.LogWarning("{Path}: the WAL was not emptied: {Reason}", path, e.Message);
+        }
     }
 
     private bool IsOversized(DatabaseCapture capture) =>
@@ -152,6 +175,7 @@ internal sealed class DatabaseMonitor(
         counters.CapturedWalBytes += change.WalBytes;
         if (change.FullCopyReason is not { } reason) return;
         counters.FullCopies++;
-        options.Logger.LogInformation("{Path}: transaction {TxId} is a full copy: {Reason}", path, staging.Position!.TxId, reason);
+        var level = CapturedAt is null ? LogLevel.Information : LogLevel.Warning;
+        options.Logger.Log(level, "{Path}: transaction {TxId} is a full copy: {Reason}", path, staging.Position!.TxId, reason);
     }
 }

@@ -10,7 +10,7 @@ namespace Cluster.Sqlite;
 /// <param name="ReplicatedTxId">The newest uploaded transaction.</param>
 /// <param name="ReplicatedMillis">Its timestamp. It distinguishes our file from another writer's file of the same name.</param>
 /// <param name="Wal">Where <paramref name="TxId"/> ends. Null: the next capture is a full copy.</param>
-/// <param name="Digest">Of all pages at <paramref name="TxId"/> if that is a full copy, otherwise 0.</param>
+/// <param name="Digest">Of all pages at <paramref name="TxId"/>. It ties the page checksums to this position.</param>
 internal sealed record LocalPosition(TxId TxId, TxId ReplicatedTxId, long ReplicatedMillis, CapturePosition? Wal, ulong Digest)
 {
     public const int Bytes = 76;

@@ -18,6 +18,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>Bounds the growth of the WAL while captures wait for a slow store.</summary>
     private static readonly TimeSpan ThrottleMax = TimeSpan.FromSeconds(10);
 
+    internal static readonly TimeSpan StandByInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly string _path;
     private readonly SqliteReplicatorOptions _options;
     private readonly StagingFolder _staging;
@@ -43,7 +45,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     {
         (_path, _options) = (path, options);
         _lease = options.LeaseDuration > TimeSpan.Zero ? new LeaseKeeper(path, store, options) : null;
-        _staging = new StagingFolder(options.MetaPathOf(path));
+        _staging = new StagingFolder(options.MetaPathOf(path), options.StandByIfInUse);
         _monitor = new DatabaseMonitor(path, _staging, options, Counters, _closing.Token);
         _uploader = new ReplicaUploader(path, store, _staging, _monitor, options);
         _maintenance = new ReplicaMaintenance(path, store, _monitor, _uploader, options, Counters);
@@ -66,13 +68,15 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>False while the database does not exist.</summary>
     internal bool IsOpen => _monitor.IsOpen;
 
+    internal bool IsStandingBy => !_staging.IsHeld;
+
     internal bool IsDeleted => _monitor.IsMissing && _uploader.LastSyncAt is not null;
 
     internal ReplicationCounters Counters { get; } = new();
 
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
     /// <exception cref="StorageException">The target or its keys are wrong. A target that is only unreachable is retried.</exception>
-    /// <exception cref="IOException">The file is not a database, or it is already being replicated.</exception>
+    /// <exception cref="IOException">The file is not a database, has another file's WAL, or is already being replicated.</exception>
     public static Task<SqliteReplicator> StartAsync(
         string path, string target, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default) =>
         StartAsync(path, ReplicaOptions.Parse(target), options, cancellation);
@@ -192,11 +196,17 @@ public sealed class SqliteReplicator : IAsyncDisposable
     private async Task PrepareAsync(IReplicaStore store, CancellationToken cancellation)
     {
         if (_lease is not null) _loops.Add(_lease.KeepAsync(_closing.Token));
+        if (IsStandingBy) _options.Logger.LogInformation("{Path}: another replicator has the database; taking over when it ends", _path);
+
+        // The other replicator may be restoring the database. An application must not create it meanwhile.
+        while (_options.RestoreIfMissing && !SqliteRestore.HasContent(_path) && !_staging.TryHold())
+            await Task.Delay(StandByInterval, _options.Time, cancellation).ConfigureAwait(false);
         if (_options.RestoreIfMissing && !SqliteRestore.HasContent(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
+        _monitor.RejectOrphanedWal();
         try
         {
             await _uploader.CheckStoreAsync(cancellation).ConfigureAwait(false);
-            if (_lease is not null) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
+            if (_lease is not null && !IsStandingBy) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e)
             when (e is LeaseException or ObjectStoreException and ({ IsTransient: true } or { Problem: ObjectStoreProblem.Full }))
@@ -251,6 +261,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
         async Task<TimeSpan> Capture()
         {
+            if (!_staging.TryHold()) return StandByInterval;
             try
             {
                 if (!CaptureUnlessThrottled() || !_monitor.CheckpointIfDue()) return _options.MonitorInterval;
@@ -278,6 +289,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>False if there is no database.</summary>
     private async Task<bool> TrySyncAsync(bool wait, CancellationToken cancellation)
     {
+        if (!_staging.TryHold()) throw _staging.InUse();
+
         // The first transaction id comes from the replica. And if captures fail on a full disk, an upload makes room.
         if (_staging.Position is null || (wait && _captureLoop.Error is not null))
             await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
@@ -319,7 +332,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
             {
                 try
                 {
-                    await TrySyncAsync(wait: true, either.Token).ConfigureAwait(false);
+                    if (_staging.TryHold()) await TrySyncAsync(wait: true, either.Token).ConfigureAwait(false);
+                    else _options.Logger.LogWarning("{Path}: the last commits are left to the replicator that has the database", _path);
                     return;
                 }
                 catch (Exception e)

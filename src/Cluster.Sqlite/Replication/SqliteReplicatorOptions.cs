@@ -63,6 +63,12 @@ public sealed record SqliteReplicatorOptions
     /// <summary>Restores the database at the start if it is missing and the replica is not empty.</summary>
     public bool RestoreIfMissing { get; init; }
 
+    /// <summary>
+    /// If another replicator has the database, as in a deploy without downtime, this one starts all the same and takes over when that ends.
+    /// Until then <see cref="SqliteReplicator.SyncAsync(CancellationToken)"/> throws.
+    /// </summary>
+    public bool StandByIfInUse { get; init; }
+
     /// <summary>How long the final sync may take. Zero: one attempt, without a limit.</summary>
     public TimeSpan ShutdownSyncTimeout { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -7,30 +7,29 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Sqlite;
 
 /// <summary>
-/// A database's meta folder: its position, and the level-0 files that wait for upload. One process holds it at a time.
+/// A database's meta folder: its position, its page checksums, and the level-0 files that wait for upload. One process holds it.
 ///
 /// Invariants:
 /// I1. A file is complete before the position includes it, and is deleted after the position records its upload.
 ///     A crash between two steps leaves a file outside the position's range, which the next start deletes.
 /// I2. Files are not synced, because writers may be waiting. They are verified before upload, and a damaged one leads to a rebase.
-///     The last large file that this process wrote is exempt while it is unmodified, since no crash can have damaged it.
 /// I3. A rebase is synced before transaction ids are reused, so an old position never describes new files.
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
-    private const int LargeFileBytes = 1 << 20;
-
     private readonly PosixFileLayer _files = new();
     private readonly Lock _saving = new();
+    private readonly string _folder;
     private readonly string _pending;
     private readonly SafeFileHandle _file;
     private volatile LocalPosition? _position;
-    private volatile FileStamp? _lastLargeFile;
+    private volatile PageChecksums? _checksums;
 
     /// <exception cref="IOException">Another replicator holds the folder.</exception>
-    public StagingFolder(string folder)
+    /// <param name="mayWait">A folder that is in use is no error. Call <see cref="TryHold"/> before anything else.</param>
+    public StagingFolder(string folder, bool mayWait = false)
     {
-        _pending = Path.Join(folder, "pending");
+        (_folder, _pending) = (folder, Path.Join(folder, "pending"));
 
         // The parent is usually the application's folder, so it gets the default mode.
         Directory.GetParent(folder)?.Create();
@@ -38,15 +37,7 @@ internal sealed class StagingFolder : IDisposable
         _file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDWR | Libc.O_CREAT);
         try
         {
-            if (Libc.Lock(_file, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
-            {
-                throw Marshal.GetLastPInvokeError() == Libc.EAGAIN
-                    ? new IOException($"{folder} is in use: this database is already being replicated")
-                    : Libc.LastError("lock", folder);
-            }
-
-            _position = Read(_file);
-            DeleteStaleFiles();
+            if (!TryHold() && !mayWait) throw InUse();
         }
         catch
         {
@@ -58,6 +49,10 @@ internal sealed class StagingFolder : IDisposable
     /// <summary>Null until the first rebase.</summary>
     public LocalPosition? Position => _position;
 
+    public bool IsHeld => _checksums is not null;
+
+    public PageChecksums Checksums => _checksums ?? throw InUse();
+
     /// <summary>Reads the position of a folder that another process may hold.</summary>
     public static LocalPosition? Peek(string folder)
     {
@@ -66,6 +61,23 @@ internal sealed class StagingFolder : IDisposable
         return Read(file);
     }
 
+    /// <summary>False while another replicator holds the folder.</summary>
+    public bool TryHold()
+    {
+        lock (_saving)
+        {
+            if (IsHeld) return true;
+            if (Libc.Lock(_file, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
+                return Marshal.GetLastPInvokeError() == Libc.EAGAIN ? false : throw Libc.LastError("lock", _folder);
+            _position = Read(_file);
+            DeleteStaleFiles();
+            _checksums = PageChecksums.Open(Path.Join(_folder, "checksums-v1"));
+            return true;
+        }
+    }
+
+    public IOException InUse() => new($"{_folder} is in use: this database is already being replicated");
+
     public string PathOf(TxId txId) => Path.Join(_pending, LtxFormat.FileName(txId, txId));
 
     /// <summary>Stores the change as the next transaction. False for a full copy that equals the previous transaction.</summary>
@@ -73,34 +85,22 @@ internal sealed class StagingFolder : IDisposable
     {
         var last = _position!;
         var txId = last.TxId.Next;
-        ulong digest = 0;
         bool isAdded = false;
         _files.CreateFolder(_pending);
         try
         {
             using (var handle = PosixFileLayer.OpenHandle(PathOf(txId), Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC))
             using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
-            {
-                change.WriteLtx(file, txId.Value, txId.Value, time, _pending, Observe);
-                if (file.Length >= LargeFileBytes) _lastLargeFile = StampOf(txId, file);
-            }
+                change.WriteLtx(file, txId.Value, txId.Value, time, _pending, (_, _) => cancellation.ThrowIfCancellationRequested());
 
-            bool isNew = digest == 0 || digest != last.Digest;
+            ulong digest = Checksums.Digest;
+            bool isNew = change.FullCopyReason is null || digest != last.Digest;
             lock (_saving) Save(_position! with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest });
             return isAdded = isNew;
         }
         finally
         {
             if (!isAdded) File.Delete(PathOf(txId));
-        }
-
-        void Observe(uint number, ReadOnlySpan<byte> page)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            if (change.FullCopyReason is null) return;
-
-            // The multiplication keeps equal changes of two pages from cancelling, as they do in LTX's own database checksum.
-            digest = (ulong.RotateLeft(digest, 29) ^ LtxChecksum.OfPage(number, page)) * 0x9E3779B97F4A7C15;
         }
     }
 
@@ -110,7 +110,7 @@ internal sealed class StagingFolder : IDisposable
         try
         {
             using var file = File.OpenRead(PathOf(txId));
-            var header = StampOf(txId, file) == _lastLargeFile ? LtxHeader.Read(file) : LtxDecoder.Verify(file);
+            var header = LtxDecoder.Verify(file);
             return header.MinTxId == txId && header.MaxTxId == txId ? header : null;
         }
         catch (Exception e) when (e is LtxException or FileNotFoundException or DirectoryNotFoundException)
@@ -148,12 +148,12 @@ internal sealed class StagingFolder : IDisposable
 
     public void Dispose()
     {
+        _checksums?.Dispose();
+
         // A child process shares the descriptor between fork and exec. Closing alone would leave the lock with it.
         if (!_file.IsClosed) _ = Libc.Lock(_file, Libc.LOCK_UN);
         _file.Dispose();
     }
-
-    private static FileStamp StampOf(TxId txId, FileStream file) => new(txId, file.Length, File.GetLastWriteTimeUtc(file.SafeFileHandle));
 
     private static string PositionPath(string folder) => Path.Join(folder, "position");
 
@@ -181,6 +181,4 @@ internal sealed class StagingFolder : IDisposable
             if (_position is null || txId <= _position.ReplicatedTxId || txId > _position.TxId) File.Delete(path);
         }
     }
-
-    private sealed record FileStamp(TxId TxId, long Bytes, DateTime WrittenAt);
 }

@@ -1,3 +1,5 @@
+using Cluster.Storage;
+
 namespace Cluster.Sqlite;
 
 /// <summary>Downloads the next files into spools while the current one is applied. Very large files are streamed in their turn.</summary>
@@ -26,7 +28,7 @@ internal sealed class ReadAhead : IDisposable
         while (_started.Count < _parallelism && _waiting.TryDequeue(out var next))
         {
             var spooled = _started.Count > 0 && next.Bytes <= SpooledBytesMax;
-            _started.Enqueue((next, spooled ? BlockingWork.RunAsync(() => Download(next), _stop.Token) : null));
+            _started.Enqueue((next, spooled ? WorkerPool.Shared.RunAsync(() => Download(next), _stop.Token) : null));
         }
 
         var (source, download) = _started.Dequeue();

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;
@@ -28,7 +29,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
     public async Task<TxId> CatchUpAsync(CancellationToken cancellation = default)
     {
         var before = Position;
-        var running = _copy is not null && File.Exists(_path);
+        var running = _copy is { IsDetached: false };
         if (!running && !await OpenAsync(cancellation).ConfigureAwait(false))
             return Position;
 
@@ -40,7 +41,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         if (!syncs.Contains(_anchor) && await FindStartAsync(cancellation).ConfigureAwait(false) is var start && start != Position)
             chain = await LtxChain.ToLatestAsync(store, start, cancellation).ConfigureAwait(false);
         if (chain.Count > 0)
-            await BlockingWork.RunAsync(() => Apply([.. chain], cancellation), cancellation).ConfigureAwait(false);
+            await WorkerPool.Shared.RunAsync(() => Apply([.. chain], cancellation), cancellation).ConfigureAwait(false);
         if (Position != before || chain.Count > 0)
             options?.Applied?.Invoke(Position);
         return Position;
@@ -62,7 +63,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
             {
                 if (plan.TxId.IsZero)
                     throw new SqliteRestoreException(SqliteRestoreProblem.NotAvailable, "a replica of Litestream 0.3 cannot be followed");
-                DatabaseCopy.UseRollbackJournal(database);
+                CopyFile.UseWalMode(database);
                 WritePosition(plan.TxId, plan.Timestamp);
             },
         };

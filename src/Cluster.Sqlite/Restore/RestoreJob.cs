@@ -1,4 +1,5 @@
 using Cluster.Sqlite.Capture;
+using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
 
@@ -47,7 +48,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         {
             try
             {
-                await BlockingWork.RunAsync(() => Execute(plan), cancellation).ConfigureAwait(false);
+                await WorkerPool.Shared.RunAsync(() => Execute(plan), cancellation).ConfigureAwait(false);
                 return plan;
             }
             catch (SqliteRestoreException error) when (error.DamagedFile is { } damaged)
@@ -89,6 +90,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
     private void CheckIntegrity(string database)
     {
         string? result;
+        var needsApplication = false;
         try
         {
             using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
@@ -98,11 +100,17 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         catch (SqliteException error)
         {
             result = error.Message.Replace(database + ": ", "", StringComparison.Ordinal);
+
+            // The schema names a collation, function, module or tokenizer that the application registers.
+            needsApplication = !error.IsDamage
+                && (result.Contains("no such ", StringComparison.Ordinal) || result.Contains("unknown function", StringComparison.Ordinal));
         }
 
         File.Delete(database + "-wal");
         File.Delete(database + "-shm");
-        if (result != "ok")
+        if (needsApplication)
+            options.Warning?.Invoke($"the integrity check cannot run outside the application ({result}); only the checksums were verified");
+        else if (result != "ok")
             throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"integrity check failed: {result}");
     }
 

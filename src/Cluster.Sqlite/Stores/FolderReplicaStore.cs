@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
@@ -88,7 +89,7 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
     }
 
     private Task<T> RunAsync<T>(string operation, Func<T> work, CancellationToken cancellation) =>
-        BlockingWork.RunAsync(() => FolderObjectStore.Guard(operation, Address, work), cancellation);
+        WorkerPool.Shared.RunAsync(() => FolderObjectStore.Guard(operation, Address, work), cancellation);
 
     private void RejectFile()
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
@@ -28,7 +29,7 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
         var files = await this.ListAllAsync(cancellation).ConfigureAwait(false);
         foreach (var newestFirst in files.GroupBy(file => file.Level).Select(level => level.Reverse()))
         {
-            await BlockingWork.RunAsync(() => newestFirst.Any(file => TryCheckKeys(file, cancellation)), cancellation)
+            await WorkerPool.Shared.RunAsync(() => newestFirst.Any(file => TryCheckKeys(file, cancellation)), cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -53,7 +54,7 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
     public Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation = default) => OpenAsync(NameOf(file), cancellation);
 
     public Task<Stream> OpenAsync(string name, CancellationToken cancellation) =>
-        BlockingWork.RunAsync(() => keys.Decrypt(OpenObject(name, cancellation)), cancellation);
+        WorkerPool.Shared.RunAsync(() => keys.Decrypt(OpenObject(name, cancellation)), cancellation);
 
     public async Task<LtxFileInfo> WriteAsync(
         int level, TxId min, TxId max, DateTimeOffset timestamp, Action<Stream> write, CancellationToken cancellation = default)
@@ -82,7 +83,7 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
         if (!CanRead)
             return file.CreatedAt;
         using var content = await OpenAsync(file, cancellation).ConfigureAwait(false);
-        return await BlockingWork.RunAsync(() => LtxHeader.Read(content).Timestamp, cancellation).ConfigureAwait(false);
+        return await WorkerPool.Shared.RunAsync(() => LtxHeader.Read(content).Timestamp, cancellation).ConfigureAwait(false);
     }
 
     public abstract Task DeleteAsync(IReadOnlyList<LtxFileInfo> files, CancellationToken cancellation = default);

@@ -5,9 +5,6 @@ namespace Cluster.Sqlite;
 /// <summary>Where a replica is and how it is encrypted. Without a <see cref="Bucket"/> it is a folder.</summary>
 public sealed record ReplicaOptions
 {
-    private const long PartBytesMin = 5 << 20;
-    private const long PartBytesMax = 1 << 30;
-
     private static readonly string[] CredentialPrefixes = ["REPLICATE", "LITESTREAM"];
 
     /// <summary>The folder, or the key prefix within the bucket.</summary>
@@ -74,8 +71,6 @@ public sealed record ReplicaOptions
             throw ReplicaUrl.Invalid("the bucket name is empty");
         if (segments.Contains(".."))
             throw ReplicaUrl.Invalid("a path in a bucket cannot contain '..'");
-        if (PartBytes is < PartBytesMin or > PartBytesMax)
-            throw ReplicaUrl.Invalid("the part size must be between 5 MiB and 1 GiB");
         var (key, secret) = (NullIfEmpty(AccessKeyId), NullIfEmpty(SecretAccessKey));
 
         // The SDK reads the AWS_ variables itself, together with the session token.
@@ -85,30 +80,22 @@ public sealed record ReplicaOptions
         if ((key is null) != (secret is null))
             throw ReplicaUrl.Invalid("the access key id and the secret access key must be set together");
         var endpoint = NullIfEmpty(Endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
-        return new S3Options
+        var url = new S3Url
         {
             Bucket = Bucket,
-            Prefix = string.Join('/', segments),
-            AllowsAnyName = true,
-            Endpoint = endpoint is null ? null : ReplicaUrl.ParseEndpoint(endpoint),
+            Endpoint = endpoint,
             Region = NullIfEmpty(Region),
-            AccessKey = key,
-            SecretKey = secret,
-            PathStyle = ForcePathStyle ?? endpoint is not null,
-            PartBytes = PartBytes ?? PartBytesMin,
-            Retries = Retries,
-            Transport = CreateTransport,
+            ForcePathStyle = ForcePathStyle ?? endpoint is not null,
+            SkipVerify = SkipVerify,
+            PartBytes = PartBytes ?? S3Url.PartBytesMin,
+        };
+        return url.ToOptions() with
+        {
+            Prefix = string.Join('/', segments), AllowsAnyName = true, AccessKey = key, SecretKey = secret, Retries = Retries,
         };
 
         string? Variable(string name) => NullIfEmpty(environment(name));
     }
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text.Trim();
-
-    private HttpClientHandler CreateTransport() => new()
-    {
-        AllowAutoRedirect = false,
-        UseCookies = false,
-        ServerCertificateCustomValidationCallback = SkipVerify ? HttpClientHandler.DangerousAcceptAnyServerCertificateValidator : null,
-    };
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite;
@@ -86,7 +87,7 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
         var name = Prefix + NameOf(file);
         using var spool = new Spool(temporaryFolder, cancellation);
         var time = file.CreatedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
-        var content = await BlockingWork.RunAsync(() =>
+        var content = await WorkerPool.Shared.RunAsync(() =>
         {
             write(spool);
             return ObjectContent.FromStreams(spool.OpenRead, TimestampHeaders.ToDictionary(header => header, _ => time));

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Cluster.Storage.Archive;
+using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Sqlite;
 
@@ -10,6 +10,7 @@ internal sealed class Spool(string? folder, CancellationToken cancellation) : Fo
 {
     private const int MemoryBytesMax = 256 << 10;
 
+    private readonly List<uint> _runningCrcs = [];
     private byte[] _memory = ArrayPool<byte>.Shared.Rent(MemoryBytesMax);
     private int _length;
     private FileStream? _file;
@@ -30,27 +31,37 @@ internal sealed class Spool(string? folder, CancellationToken cancellation) : Fo
         if (_file is null)
         {
             _file = ScratchFile.Create(folder);
-            _file.Write(_memory, 0, _length);
+            Append(_file, _memory.AsSpan(0, _length));
             ReturnMemory();
         }
 
-        _file.Write(buffer);
+        Append(_file, buffer);
     }
 
     /// <summary>A seekable stream with its own position. It is valid until the spool is disposed.</summary>
-    public Stream OpenRead()
-    {
-        if (_file is null)
-            return new MemoryStream(_memory, 0, _length, writable: false);
-        var borrowed = new SafeFileHandle(_file.SafeFileHandle.DangerousGetHandle(), ownsHandle: false);
-        return new FileStream(borrowed, FileAccess.Read, bufferSize: 64 << 10) { Position = 0 };
-    }
+    public Stream OpenRead() => _file is null
+        ? new MemoryStream(_memory, 0, _length, writable: false)
+        : new SpoolReader(_file.SafeFileHandle, Bytes, _runningCrcs);
 
     protected override void Dispose(bool disposing)
     {
         ReturnMemory();
         _file?.Dispose();
         base.Dispose(disposing);
+    }
+
+    private void Append(FileStream file, ReadOnlySpan<byte> bytes)
+    {
+        var offset = (int)(file.Position % SpoolReader.BlockBytes);
+        file.Write(bytes);
+        for (; !bytes.IsEmpty; offset = 0)
+        {
+            if (offset == 0)
+                _runningCrcs.Add(~0u);
+            var count = Math.Min(bytes.Length, SpoolReader.BlockBytes - offset);
+            _runningCrcs[^1] = Crc32C.Update(_runningCrcs[^1], bytes[..count]);
+            bytes = bytes[count..];
+        }
     }
 
     private void ReturnMemory()

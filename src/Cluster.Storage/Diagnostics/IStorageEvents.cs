@@ -54,8 +54,18 @@ public interface IStorageEvents
     {
     }
 
-    /// <summary>Merging has stopped until the shard is reopened. The shard still serves, but its disk usage grows.</summary>
+    /// <summary>Merging has failed. The shard still serves, but its disk usage grows. After a disk error it is retried.</summary>
     void MergeFailed(int shard, Exception cause)
+    {
+    }
+
+    /// <summary>The scrub found a damaged hint or state file, which is written again.</summary>
+    void DamagedFileRewritten(string path)
+    {
+    }
+
+    /// <summary>The scrub could not check a file. Its next pass tries again.</summary>
+    void ScrubFailed(string path, Exception cause)
     {
     }
 

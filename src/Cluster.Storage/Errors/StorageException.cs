@@ -1,3 +1,5 @@
+using Cluster.Storage.Integrity;
+
 namespace Cluster.Storage;
 
 /// <summary>The base of all expected storage errors. The message names the file and what to do.</summary>
@@ -12,4 +14,7 @@ public abstract class StorageException : Exception
         : base(message, inner)
     {
     }
+
+    /// <summary>Set if a read has met damage that is listed for repair.</summary>
+    internal DamageNotice? Notice { get; set; }
 }

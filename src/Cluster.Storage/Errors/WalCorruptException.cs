@@ -1,12 +1,12 @@
 namespace Cluster.Storage;
 
-/// <summary>Records that were once durable are corrupt or missing. The shard does not open, and nothing on disk is changed.</summary>
+/// <summary>Records that were once durable are corrupt or missing. Nothing on disk is changed.</summary>
 public sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)
         : base(
-            $"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed. To recover a shard, "
-            + "restore it from another replica or run `cluster repair`.")
+            $"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed. A running node mends a shard "
+            + "from its other replicas; `cluster repair` is the last resort.")
     {
         Path = path;
         Offset = offset;

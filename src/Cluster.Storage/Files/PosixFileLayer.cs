@@ -10,7 +10,9 @@ public sealed class PosixFileLayer : IFileLayer
     private const int NewFolderMode = NewFileMode | (int)UnixFileMode.UserExecute;
 
     /// <exception cref="PlatformNotSupportedException">The flags of <see cref="Libc"/> mean something else on this system.</exception>
-    public PosixFileLayer()
+    public PosixFileLayer() => RequirePlatform();
+
+    internal static void RequirePlatform()
     {
         if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess || !BitConverter.IsLittleEndian)
         {

@@ -13,6 +13,9 @@ public readonly record struct KeyLookup(bool Found, Lsn PendingLsn, ValueLocatio
     /// <inheritdoc cref="KeyOperationView.Tag"/>
     public byte Tag => Location.Tag;
 
+    /// <summary>The length of a page; 0 if it was not found.</summary>
+    internal int PageBytes => Found ? ValueLength(PageKey.Bytes) : 0;
+
     public bool IsExpired(long now) => Found && ExpiresAt != 0 && ExpiresAt <= now;
 
     /// <summary>The value's length in bytes, given the length of the key that was looked up.</summary>

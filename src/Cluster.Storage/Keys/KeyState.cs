@@ -22,7 +22,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     private bool _hintMissing;
     private long _cachedPageChanges;
 
-    public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage() };
+    public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage(), Live = new LiveData(options.Epochs) };
 
     public DataFileTable DataFiles { get; } = new();
 
@@ -107,18 +107,6 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
             CacheFor(hash, to)?.Move(NumberInCache, hash, from, to);
     }
 
-    /// <summary>Lets the processor fetch the keys' entries in the directory, and perhaps their copies in the cache.</summary>
-    public void Prefetch(ReadOnlySpan<KeyHash> keys, bool withCopies)
-    {
-        var cached = withCopies && Cache is not null ? keys : default;
-        foreach (ref readonly var hash in cached)
-            Cache!.PrefetchIndex(NumberInCache, hash);
-        Overlay.Prefetch(keys);
-        Directory.Prefetch(keys);
-        foreach (ref readonly var hash in cached)
-            Cache!.PrefetchCopy(NumberInCache, hash);
-    }
-
     public KeyLookup Find(in KeyHash hash)
     {
         if (Overlay.TryFind(hash, out var pending))
@@ -134,7 +122,17 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
     {
         var kept = found.Count;
-        Directory.NextExpired(now, max, ref cursor, found);
+        foreach (var space in Directory.Spaces)
+        {
+            if (space.Number < cursor.Space)
+                continue;
+            space.NextExpired(now, max - (found.Count - kept), ref cursor, found);
+            if (cursor.IsAtStart)
+                continue;
+            cursor = cursor with { Space = space.Number };
+            break;
+        }
+
         for (var i = kept; i < found.Count; i++)
         {
             if (!Overlay.TryFind(found[i].Hash, out _))

@@ -9,5 +9,6 @@ public static class SystemKeys
     /// <summary>Ends in 96 random bits, so that no application's key begins with it by accident.</summary>
     public static ReadOnlySpan<byte> Prefix => "\0sysM09t0tC4JKBbFP2P"u8;
 
-    public static bool Contains(ReadOnlySpan<byte> key) => !key.IsEmpty && key[0] == 0 && key.StartsWith(Prefix);
+    public static bool Contains(ReadOnlySpan<byte> key) =>
+        !key.IsEmpty && key[0] == 0 && key.StartsWith(Prefix) && !SpaceKeys.HasHeader(key);
 }

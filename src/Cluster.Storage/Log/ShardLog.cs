@@ -136,7 +136,9 @@ public sealed class ShardLog
     public bool HasRoom => UnflushedBytes < _options.UnflushedBytesMax;
 
     /// <summary>The unflushed bytes exceed three quarters of their limit. Owner only.</summary>
-    public bool IsNearlyFull => UnflushedBytes > _options.UnflushedBytesMax - _options.UnflushedBytesMax / 4;
+    public bool IsNearlyFull => UnflushedBytes > _options.UnflushedBytesMax - _options.UnflushedBytesMax / 4 || FillsItsMemory;
+
+    internal bool FillsItsMemory => UnflushedBytes >= MemoryBudget.Scale(RecordFormat.RecordBytesMax);
 
     /// <summary>
     /// Begins a record and returns its payload buffer. Fill it immediately, then call <see cref="Commit"/>. A timestamp older than the
@@ -242,8 +244,8 @@ public sealed class ShardLog
     }
 
     /// <summary>
-    /// Copies part of a record, starting at <paramref name="offset"/>, from memory or from the file. Verifies no checksum. Returns false if
-    /// the record was truncated or released. May block. Any thread.
+    /// Copies part of a record, starting at <paramref name="offset"/>, from memory or from the file. Returns false if the record was
+    /// truncated or released, and throws if it is damaged. May block. Any thread.
     /// </summary>
     public bool TryReadAt(RecordLocation location, int offset, Span<byte> destination) =>
         TryReadFromBuffer(location, offset, destination) || _reader.TryReadFromFile(location, offset, destination, mayBlock: true);
@@ -372,6 +374,10 @@ public sealed class ShardLog
     public void ClearDoubt(Action<Exception?> done) =>
         _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
             refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
+
+    /// <summary>Rewrites a damaged copy of the shard's state, and then calls back with its path on a writer thread. Any thread.</summary>
+    internal void MendState(Action<string> mended) => _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
+        refusal => Finish(refusal, static _ => { }, mayWait: false, () => _writer.State.Mend(mended))));
 
     /// <summary>
     /// Flushes, writes the clean-close mark and closes the files, then calls <paramref name="done"/> on a writer thread. A failed or

@@ -1,3 +1,4 @@
+using Cluster.Storage.Integrity;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log;
@@ -16,6 +17,9 @@ public sealed record ShardLogOptions
     public required StorageEnvironment Environment { get; init; }
 
     public required ILogListener Listener { get; init; }
+
+    /// <summary>Receives the damage that is found in the shard's files.</summary>
+    internal DamageList Damage { get; init; } = new();
 
     /// <summary>
     /// False if the shard is known to have had a folder here. A missing folder then throws <see cref="ShardFolderException"/>.

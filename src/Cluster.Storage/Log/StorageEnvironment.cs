@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Log;
@@ -22,6 +23,9 @@ public sealed record StorageEnvironment
 
     /// <summary>Null in tests and tools: free space is not monitored, and a full disk shows only when a write fails.</summary>
     public SpaceGuard? Space { get; init; }
+
+    /// <summary>Null: damage is found only where something is read.</summary>
+    internal Scrub? Scrub { get; init; }
 
     /// <summary>Null: heads and pages are read like any other value.</summary>
     public CollectionCache? Cache { get; init; }

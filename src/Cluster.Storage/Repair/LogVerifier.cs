@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -139,7 +140,8 @@ public sealed class LogVerifier
         {
             var isLive = name is ShardStateFile.FileName or ShardManifestFile.FileName or DivergenceMark.FileName
                 || _manifest?.Files.Any(file => file.Name == name) == true;
-            if (!isLive && !SegmentName.TryParse(name, out _) && !name.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
+            if (!isLive && !SegmentName.TryParse(name, out _)
+                && Path.GetExtension(name) is not (SegmentName.HintSuffix or SumsFile.Suffix))
                 names.Add(name);
         }
 

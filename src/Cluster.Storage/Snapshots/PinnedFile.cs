@@ -13,7 +13,7 @@ internal abstract class PinnedFile(SnapshotFile file) : IDisposable
     public SnapshotFile File => file;
 
     /// <summary>
-    /// Fills the span. Blocks. Throws <see cref="StorageFailedException"/>, or <see cref="WalCorruptException"/> if bytes are missing.
+    /// Fills the span. Blocks. Throws <see cref="StorageFailedException"/>, or <see cref="WalCorruptException"/> at damage.
     /// </summary>
     public abstract void Read(long offset, Span<byte> destination);
 
@@ -31,9 +31,8 @@ internal sealed class PinnedDataFile(DataFile file) : PinnedFile(new SnapshotFil
 {
     public override void Read(long offset, Span<byte> destination)
     {
-        var count = file.File.Read(offset, destination);
-        if (count < destination.Length)
-            throw new WalCorruptException(file.File.Path, offset + count, file.Info.First, "the file has been truncated");
+        if (!file.Checked.TryRead(offset, destination))
+            throw new WalCorruptException(file.File.Path, offset, file.Info.First, "the file has been truncated");
     }
 
     protected override void Release() => file.Release();
@@ -57,9 +56,9 @@ internal sealed class PinnedSegment(Segment segment, Lsn last, long length, Read
 {
     public override void Read(long offset, Span<byte> destination)
     {
-        var count = segment.File!.Read(offset, destination);
-        if (count < destination.Length)
-            throw new WalCorruptException(segment.Path, offset + count, segment.First, "the file has been truncated");
+        var count = destination.Length;
+        if (!segment.Checked.TryRead(offset, destination))
+            throw new WalCorruptException(segment.Path, offset, segment.First, "the file has been truncated");
         var inTail = offset + count - (File.Length - tail.Length);
         var overlap = (int)Math.Clamp(inTail, 0, count);
         if (overlap > 0)

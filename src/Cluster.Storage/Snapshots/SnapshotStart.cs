@@ -1,3 +1,4 @@
+using Cluster.Actors.Wire;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
@@ -15,6 +16,7 @@ public sealed class SnapshotStart : IDisposable
     private readonly ShardLogOptions _log;
     private readonly SnapshotOptions _options;
     private readonly Lsn _horizon;
+    private readonly Lsn _slotFloor;
     private readonly TermTable _terms;
     private readonly ControlTail _configurations;
     private readonly ControlTail _topologies;
@@ -34,6 +36,7 @@ public sealed class SnapshotStart : IDisposable
         _log = log;
         _options = options;
         _terms = source.Terms.Clone();
+        _slotFloor = state.Slots.Floor;
         _configurations = state.Configurations.Tail();
         _topologies = state.Topologies.Tail();
         _clocks = state.Clocks.Tail();
@@ -118,8 +121,10 @@ public sealed class SnapshotStart : IDisposable
     private List<PinnedFile> TakeOver(Lsn end, long length)
     {
         // Always include the last segment, so that the new log has an end to continue from.
+        // A merge that has replaced damage may have passed records that a slot still needs.
         var merged = _merged?.MergedThrough ?? Lsn.None;
-        while (_segments.Count > 1 && _segments[0].Last <= merged)
+        while (_segments.Count > 1 && _segments[0].Last <= merged
+            && (_segments[0].Last < _slotFloor || _log.Damage.Ranges.Any(range => range.IsPassed && range.File == _segments[0].Checked)))
         {
             _segments[0].Release();
             _segments.RemoveAt(0);
@@ -197,7 +202,7 @@ public sealed class SnapshotStart : IDisposable
         Span<byte> bytes = stackalloc byte[BatchHeader.Bytes];
         while (length < segment.WrittenBytes)
         {
-            if (segment.File!.Read(length, bytes) < bytes.Length || !BatchHeader.TryRead(bytes, out var header)
+            if (!segment.Checked.TryRead(length, bytes) || !BatchHeader.TryRead(bytes, out var header)
                 || header.SegmentId != segment.Header.SegmentId || header.First != end.Next)
                 throw new WalCorruptException(segment.Path, length, end.Next, "invalid batch header");
             if (header.Last > _horizon && end < _horizon && end < _merged?.RegardedCommit)
@@ -223,7 +228,7 @@ public sealed class SnapshotStart : IDisposable
     private Lsn EndInsideBatch(Segment segment, BatchHeader header, ref ulong digest, ref long length)
     {
         var batch = new byte[header.Length];
-        if (segment.File!.Read(length, batch) < batch.Length || !BatchHeader.HasValidChecksum(batch))
+        if (!segment.Checked.TryRead(length, batch) || !BatchHeader.HasValidChecksum(batch))
             throw new WalCorruptException(segment.Path, length, header.First, "batch checksum mismatch");
         header = header.ShortenedTo(_horizon, batch);
         header.Digest = digest = SliceWalk.Digest(batch, BatchHeader.Bytes, header.Length, digest);
@@ -240,16 +245,16 @@ public sealed class SnapshotStart : IDisposable
     {
         if (start == end)
             return;
-        var bytes = System.Buffers.ArrayPool<byte>.Shared.Rent((int)(end - start));
+        var bytes = LargeArrays.Rent((int)(end - start));
         try
         {
             var batch = bytes.AsSpan(0, (int)(end - start));
-            if (segment.File!.Read(start, batch) < batch.Length || !BatchHeader.HasValidChecksum(batch))
+            if (!segment.Checked.TryRead(start, batch) || !BatchHeader.HasValidChecksum(batch))
                 throw new WalCorruptException(segment.Path, start, last, "batch checksum mismatch");
         }
         finally
         {
-            System.Buffers.ArrayPool<byte>.Shared.Return(bytes);
+            LargeArrays.Return(bytes);
         }
     }
 

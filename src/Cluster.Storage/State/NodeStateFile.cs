@@ -32,6 +32,7 @@ public sealed class NodeStateFile : IStorageParticipant
         _durable = content;
         _wanted = content.Clone();
         _lane = environment.Scheduler.Assign();
+        environment.Scrub?.Include(path, RewriteIfDamaged);
     }
 
     public Guid NodeId => _wanted.NodeId;
@@ -187,6 +188,23 @@ public sealed class NodeStateFile : IStorageParticipant
 
         foreach (var done in waiting)
             done(error);
+    }
+
+    private bool RewriteIfDamaged()
+    {
+        if (!StateFile.IsDamaged(() => StateFile.Read(_environment.Files, _path, Magic, Version, out _)))
+            return false;
+        lock (_gate)
+        {
+            _waiting.Add(error =>
+            {
+                if (error is not null)
+                    _environment.Events.ScrubFailed(_path, error);
+            });
+        }
+
+        _lane.Schedule(this);
+        return true;
     }
 
     /// <summary>Uses the space reserve if necessary: a vote or a mark must not fail on a full disk.</summary>

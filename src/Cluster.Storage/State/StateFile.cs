@@ -90,6 +90,19 @@ public static class StateFile
         return bytes[HeaderBytes..];
     }
 
+    /// <summary>Whether a file that has been written can no longer be read.</summary>
+    public static bool IsDamaged(Func<object?> read)
+    {
+        try
+        {
+            return read() is null;
+        }
+        catch (StorageException error) when (error is StateFileException or StorageFailedException { Failure: StorageFailure.Io })
+        {
+            return true;
+        }
+    }
+
     private static uint Checksum(ReadOnlySpan<byte> bytes) =>
         ~Crc32C.Update(Crc32C.Update(~0u, bytes[..16]), bytes[HeaderBytes..]);
 }

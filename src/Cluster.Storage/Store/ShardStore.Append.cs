@@ -37,7 +37,7 @@ public sealed partial class ShardStore
             return AppendResult.Refused(refusal);
 
         var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
-        KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt, tag);
+        KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt, tag, Databases.LabelOf(key));
         var lsn = Commit(session, opening, out var record);
         var place = KeyState.Locate(record, record.Length - (int)length, (int)length, expiresAt != 0, tag);
         _state.Overlay.AddPut(_state.Hash(key), lsn, place, record.Length, expiresAt);
@@ -55,7 +55,7 @@ public sealed partial class ShardStore
             return AppendResult.Refused(refusal);
 
         var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
-        KeyOperationWriter.Write(payload, KeyOperationKind.Delete, key, default, 0);
+        KeyOperationWriter.Write(payload, KeyOperationKind.Delete, key, default, 0, database: Databases.LabelOf(key));
         var lsn = Commit(session, opening, out var record);
         _state.Overlay.AddDelete(_state.Hash(key), lsn, record.Length);
         return AppendResult.At(lsn);
@@ -65,7 +65,13 @@ public sealed partial class ShardStore
     /// <param name="hashes">Those of the operations' keys, if the caller has them.</param>
     public AppendResult AppendKeys(
         Term term, long timestamp, scoped in SessionWrite session,
-        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes = default)
+        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes = default) =>
+        AppendKeys(term, timestamp, session, source, operations, hashes, tail: default);
+
+    /// <param name="tail">A large value of the last operation. It counts as the bytes after the source.</param>
+    internal AppendResult AppendKeys(
+        Term term, long timestamp, scoped in SessionWrite session,
+        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<byte> tail)
     {
         ArgumentOutOfRangeException.ThrowIfZero(operations.Length);
         long length = 0;
@@ -81,6 +87,8 @@ public sealed partial class ShardStore
             return AppendResult.Refused(refusal);
 
         var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
+        Span<byte> spaces = stackalloc byte[DatabaseTable.Count];
+        Databases.SpacesAfter(source, tail.IsEmpty ? operations : operations[..^1], spaces);
         foreach (ref readonly var operation in operations)
         {
             var isPut = operation.Kind == KeyOperationKind.Put;
@@ -88,14 +96,15 @@ public sealed partial class ShardStore
                 payload,
                 operation.Kind,
                 source.Slice(operation.KeyOffset, operation.KeyLength),
-                isPut ? source.Slice(operation.ValueOffset, operation.ValueLength) : default,
+                isPut ? ValueOf(operation, source, tail) : default,
                 isPut ? operation.ExpiresAt : 0,
-                isPut ? operation.Tag : default);
+                isPut ? operation.Tag : default,
+                DatabaseTable.LabelOf(source.Slice(operation.KeyOffset, operation.KeyLength), spaces));
             payload = payload[written..];
         }
 
         var lsn = Commit(session, opening, out var record);
-        AddToOverlay(lsn, record, record.Length - (int)length, source, operations, hashes);
+        AddToOverlay(lsn, record, record.Length - (int)length, source, operations, hashes, tail);
         return AppendResult.At(lsn);
     }
 
@@ -109,6 +118,15 @@ public sealed partial class ShardStore
         var lsn = Commit(session, opening, out var record);
         _state.Overlay.AddFlushKeys(lsn, record.Length);
         return AppendResult.At(lsn);
+    }
+
+    /// <summary>Empties one database by giving it an empty space.</summary>
+    internal AppendResult AppendFlushDatabase(Term term, long timestamp, scoped in SessionWrite session, int database, int space)
+    {
+        var entry = new DatabaseEntry(database, space, Source: DatabaseTable.None);
+        Span<byte> value = stackalloc byte[entry.ValueBytes];
+        entry.WriteValue(value);
+        return AppendPut(term, timestamp, session, DatabaseEntry.KeyOf(database).Span, value);
     }
 
     /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
@@ -169,9 +187,7 @@ public sealed partial class ShardStore
             rest = rest[record.Length..];
         }
 
-        var refusal = LogRefusal();
-        if (refusal == AppendRefusal.None && !_state.Overlay.HasRoom(operations, bytes, FollowerShare))
-            refusal = AppendRefusal.PendingFull;
+        var refusal = JudgeAsFollower(operations, bytes);
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
         return AppendResult.At(Log.AppendEncoded(records, expectedDigest, _state));
@@ -185,9 +201,7 @@ public sealed partial class ShardStore
         if (!RecordView.TryParse(prepared.Bytes, out var record))
             throw new InvalidRecordException(LastLsn.Next, "it is incomplete or malformed");
         var operations = RecordRules.Check(record);
-        var refusal = LogRefusal();
-        if (refusal == AppendRefusal.None && !_state.Overlay.HasRoom(operations, operations > 0 ? record.Length : 0, FollowerShare))
-            refusal = AppendRefusal.PendingFull;
+        var refusal = JudgeAsFollower(operations, operations > 0 ? record.Length : 0);
         return refusal == AppendRefusal.None
             ? AppendResult.At(Log.AppendPrepared(prepared, expectedDigest, _state))
             : AppendResult.Refused(refusal);
@@ -223,7 +237,7 @@ public sealed partial class ShardStore
 
     private void AddToOverlay(
         Lsn lsn, RecordLocation record, int offset, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations,
-        ReadOnlySpan<KeyHash> hashes)
+        ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<byte> tail)
     {
         var recordBytes = record.Length;
         _state.Overlay.Prefetch(hashes);
@@ -237,7 +251,7 @@ public sealed partial class ShardStore
             {
                 var place = KeyState.Locate(record, offset, length, operation.ExpiresAt != 0, operation.Tag);
                 _state.Overlay.AddPut(hash, lsn, place, recordBytes, operation.ExpiresAt);
-                _state.CachePut(hash, place, key, source.Slice(operation.ValueOffset, operation.ValueLength));
+                _state.CachePut(hash, place, key, ValueOf(operation, source, tail));
             }
             else
             {
@@ -249,6 +263,9 @@ public sealed partial class ShardStore
             offset += length;
         }
     }
+
+    private static ReadOnlySpan<byte> ValueOf(in KeyOperation operation, ReadOnlySpan<byte> source, ReadOnlySpan<byte> tail) =>
+        operation.ValueOffset == source.Length ? tail[..operation.ValueLength] : source.Slice(operation.ValueOffset, operation.ValueLength);
 
     private static long EncodedLength(in KeyOperation operation) => operation.Kind == KeyOperationKind.Put
         ? KeyOperationWriter.Length(operation.KeyLength, operation.ValueLength, operation.ExpiresAt)
@@ -269,8 +286,16 @@ public sealed partial class ShardStore
             return refusal;
         if (Log.Shortage != null)
             return AppendRefusal.DiskFull;
-        return _state.Overlay.HasRoom(operations, recordLength) ? AppendRefusal.None : AppendRefusal.PendingFull;
+        // A leader holds writes while the store is congested, and cannot know their size before. So any record fits until then.
+        var hasRoom = _state.Overlay.HasRoom(operations, recordLength) || !_state.Overlay.IsNearlyFull;
+        return hasRoom ? AppendRefusal.None : AppendRefusal.PendingFull;
     }
+
+    private AppendRefusal JudgeAsFollower(int operations, long bytes) =>
+        LogRefusal() is not AppendRefusal.None and var refusal ? refusal
+        : Log.FillsItsMemory ? AppendRefusal.LogFull
+        : operations > 0 && _keyCharge.IsOverrun ? AppendRefusal.NoMemory
+        : _state.Overlay.HasRoom(operations, bytes, FollowerShare) ? AppendRefusal.None : AppendRefusal.PendingFull;
 
     private AppendRefusal LogRefusal()
     {

@@ -6,12 +6,6 @@ namespace Cluster.Storage;
 // Reads of heads and pages through the CollectionCache (S25, S26). Strings stay out of it.
 public sealed partial class ShardStore
 {
-    /// <summary>How many keys <see cref="Prefetch"/> takes at most. More would displace each other in the processor's cache.</summary>
-    public const int PrefetchMax = KeyDirectory.PrefetchMax;
-
-    /// <summary>Owner only.</summary>
-    public ExpectedPages Expected => field ??= new ExpectedPages(_state.Cache, _state.NumberInCache);
-
     /// <summary>
     /// Like <see cref="ReadFromMemory"/>, for a span of exactly the value's length. A head or page is read through the cache. Any thread.
     /// </summary>
@@ -33,25 +27,6 @@ public sealed partial class ShardStore
     /// <summary>
     /// Appends the newest value of a page without a lookup, if the cache has it (S26). The value may be pending. Owner only.
     /// </summary>
-    public bool TryReadCachedPage(in KeyHash hash, ReadOnlySpan<byte> key, IBufferWriter<byte> to)
-    {
-        if (!hash.IsPage || _state.Cache is not { } cache)
-            return false;
-        Expected.Advance();
-        return cache.PrefetchCopy(_state.NumberInCache, hash)
-            && cache.TryReadNewest(_state.NumberInCache, hash, key, _state.CacheGeneration, to);
-    }
-
-    /// <summary>The beginning or end of some value that the key has had, or nothing. It may only guide a prefetch. Owner only.</summary>
-    public ReadOnlySpan<byte> PeekCached(in KeyHash hash, scoped ReadOnlySpan<byte> key, Span<byte> room, bool atEnd = false)
-    {
-        if (hash.IsPage)
-            Expected.Advance();
-        return room[..(_state.Cache?.Peek(_state.NumberInCache, hash, key, room, atEnd) ?? 0)];
-    }
-
-    /// <summary>
-    /// Announces lookups and reads of heads, so that the processor waits for their memory once and not key by key. Owner only.
-    /// </summary>
-    public void Prefetch(ReadOnlySpan<KeyHash> heads) => _state.Prefetch(heads, withCopies: true);
+    public bool TryReadCachedPage(in KeyHash hash, ReadOnlySpan<byte> key, IBufferWriter<byte> to) =>
+        hash.IsPage && _state.Cache is { } cache && cache.TryReadNewest(_state.NumberInCache, hash, key, _state.CacheGeneration, to);
 }

@@ -28,4 +28,7 @@ public sealed partial class ShardStore
         _state.Clocks.Add(new ControlRecord(RecordKind.Clock, lsn, term, written, payload));
         return lsn;
     }
+
+    /// <summary>The cluster time to which the store was restored, while its keys are read for a copy. Otherwise 0.</summary>
+    internal long RestoredMoment { get; set; }
 }

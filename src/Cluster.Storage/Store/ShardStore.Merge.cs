@@ -37,4 +37,17 @@ public sealed partial class ShardStore
 
     /// <summary>Any thread. The cost is linear in the number of files.</summary>
     public MergeStatus MergeStatus => _merge?.Status() ?? default;
+
+    /// <summary>The end of the newest damaged segment, if slots retain it.</summary>
+    internal Lsn? RetainedDamage => _merge?.RetainedDamage;
+
+    /// <summary>
+    /// Call it now and then while files are damaged. It hastens the scrub, and the merge that replaces what cannot be mended. Returns true
+    /// if that merge waits for the log's next record, which an idle leader must then append. Owner only.
+    /// </summary>
+    public bool TendDamage()
+    {
+        _scrubber?.Hasten();
+        return !_truncating && _merge?.PrepareRewrite() == true;
+    }
 }

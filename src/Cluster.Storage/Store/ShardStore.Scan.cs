@@ -12,14 +12,14 @@ public sealed partial class ShardStore
     /// <see cref="LastPendingLsn"/> and visits every pending operation. Owner only; no disk access.
     /// </summary>
     /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
-    public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1)
+    public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1, int space = 0)
     {
         var keys = new List<ScannedKey>();
         var pending = withPending ? _state.Overlay : null;
-        var end = pending is { WholeShardLsn.IsNone: false }
+        var end = pending is { WholeShardLsn.IsNone: false } || _state.Directory.Space(space) is not { } directory
             ? ScannedKey.EndPosition
-            : _state.Directory.ScanAsWriter(from, count, step, pending, keys);
-        pending?.CollectPuts(from, end, keys);
+            : directory.ScanAsWriter(from, count, step, pending, keys);
+        pending?.CollectPuts(space, from, end, keys);
         while (keys.Count - ScanSurplusMax > count && end - from >= 2L * step)
         {
             end -= (end - from) / step / 2 * step;

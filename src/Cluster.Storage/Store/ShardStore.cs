@@ -1,3 +1,4 @@
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
@@ -27,9 +28,12 @@ public sealed partial class ShardStore : IDisposable
     private readonly ValueFiles _files;
     private readonly HintBuilder? _hints;
     private readonly MergeWorker? _merge;
+    private readonly KeyCharge _keyCharge;
+    private readonly ShardScrubber? _scrubber;
     private readonly CloseOnce _closing = new();
     private volatile bool _truncating;
     private Lsn _keep;
+    private long _checksumBytes;
     private bool _disposed;
 
     private ShardStore(ShardStoreOptions options, ShardLog log, KeyState state)
@@ -37,9 +41,16 @@ public sealed partial class ShardStore : IDisposable
         _options = options;
         Log = log;
         _state = state;
+        Databases = new DatabaseTable(state);
+        _keyCharge = new KeyCharge(options.Memory);
+        ChargeFiles();
         _files = new ValueFiles(log, state.DataFiles);
         _merge = options.Merge.Enabled ? new MergeWorker(options, log, state) : null;
         _hints = options.Hints ? new HintBuilder(options, log, state.Directory, _merge, state.HintedThrough) : null;
+        if (options.Log.Environment.Scrub is { } scrub)
+            _scrubber = new ShardScrubber(options.Log, scrub, new(log, state, _hints, _merge));
+        Meter = new DataMeter(state, Databases);
+        Repair = new StoreRepair(options.Log, log, state);
     }
 
     /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>
@@ -108,6 +119,14 @@ public sealed partial class ShardStore : IDisposable
 
     public ShardLog Log { get; }
 
+    internal StoreRepair Repair { get; }
+
+    internal KeyDirectory Directory => _state.Directory;
+
+    internal DataMeter Meter { get; }
+
+    internal DatabaseTable Databases { get; }
+
     public LogRecoveryResult Recovery => Log.Recovery;
 
     public Lsn FirstLsn => Log.FirstLsn;
@@ -125,19 +144,25 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>Everything up to here is in the key directory and visible to committed reads. Any thread.</summary>
     public Lsn CommitLsn => _state.CommitLsn;
 
-    /// <summary>The number of committed keys. Any thread.</summary>
-    public long Count => _state.Directory.Count;
+    /// <summary>The number of committed keys in all spaces. Any thread.</summary>
+    public long Count => _state.Directory.Count + _state.Directory.SumOfSpaces(static space => space.Count);
 
     /// <summary>The number of committed keys with an expiry time. Any thread.</summary>
-    public long ExpiringCount => _state.Directory.ExpiringCount;
+    public long ExpiringCount => _state.Directory.ExpiringCount + _state.Directory.SumOfSpaces(static space => space.ExpiringCount);
 
     /// <summary>When the first committed key expires, in µs since 1970; null if none does. Owner only.</summary>
-    public long? EarliestExpiry => _state.Directory.EarliestExpiry;
+    public long? EarliestExpiry => _state.Directory.Spaces.ToArray().Min(static space => space.EarliestExpiry);
+
+    /// <summary>The committed keys of each space that ever had one. Any thread.</summary>
+    internal ReadOnlySpan<KeyDirectory> Spaces => _state.Directory.Spaces;
+
+    /// <summary>The number of committed keys in one space. Any thread.</summary>
+    internal long CountIn(int space) => _state.Directory.Space(space)?.Count ?? 0;
 
     /// <summary>
     /// The key count including pending records; depends on <see cref="LastPendingLsn"/>. Visits every pending operation. Owner only.
     /// </summary>
-    public long CountWithPending() => _state.Overlay.CountWith(_state.Directory);
+    public long CountWithPending(int space = 0) => _state.Overlay.CountWith(_state.Directory, space);
 
     /// <summary>The newest pending record that changes keys, none if all such records are committed. Owner only.</summary>
     public Lsn LastPendingLsn => _state.Overlay.LastLsn;
@@ -160,6 +185,11 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>Unmanaged memory of the key directory, in bytes. Owner only.</summary>
     public long DirectoryBytes => _state.Directory.AllocatedBytes;
 
+    internal MemoryBudget Memory => _options.Memory;
+
+    /// <summary>What the committed keys and the checksums of the files take of <see cref="Memory"/>. Any thread.</summary>
+    public long KeyBytes => _keyCharge.Bytes;
+
     /// <summary>The newest configuration in the log, committed or not (R9); null if there is none. Owner only.</summary>
     public ControlRecord? LastConfiguration => _state.Configurations.Last;
 
@@ -179,6 +209,8 @@ public sealed partial class ShardStore : IDisposable
     /// <inheritdoc cref="Find(ReadOnlySpan{byte})"/>
     public KeyLookup Find(in KeyHash hash) => _state.Find(hash);
 
+    internal void SetPendingHeat(in KeyHash hash, KeyHeat heat) => _state.Overlay.SetMark(hash, Directory.Access.MarkOf(heat));
+
     /// <summary>The committed state of a key. Any thread; never touches the disk.</summary>
     public KeyLookup FindCommitted(ReadOnlySpan<byte> key) => _state.FindCommitted(HashOf(key));
 
@@ -193,6 +225,13 @@ public sealed partial class ShardStore : IDisposable
     /// </summary>
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
         _state.NextExpired(now, max, ref cursor, found);
+
+    /// <summary>Whether a committed page has an expiry time.</summary>
+    internal bool HasTimers => _state.Directory.Pages?.ExpiringCount > 0;
+
+    /// <summary>Adds the committed pages whose time has come, earliest first. Owner only.</summary>
+    internal void NextTimers(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
+        _state.Directory.Pages?.NextExpired(now, max, ref cursor, found);
 
     /// <summary>
     /// Copies as much of the value as fits in <paramref name="value"/>, if it is still in memory. Checks expiry if <paramref name="now"/>
@@ -240,7 +279,8 @@ public sealed partial class ShardStore : IDisposable
     /// Scans the committed keys in an order that is stable under growth; see <see cref="KeyDirectory.Scan"/>. Read their names with
     /// <see cref="ReadKey"/>. A cursor is valid for one <see cref="ScanEpoch"/>. Any thread; no disk access.
     /// </summary>
-    public ulong ScanCommitted(ulong cursor, int count, List<ValueLocation> found) => _state.Directory.Scan(cursor, count, found);
+    public ulong ScanCommitted(ulong cursor, int count, List<ValueLocation> found, int space = 0) =>
+        _state.Directory.Space(space)?.Scan(cursor, count, found) ?? 0;
 
     /// <summary>Like <see cref="ScanCommitted"/>, for the garbage markers.</summary>
     public ulong ScanMarkers(ulong cursor, int count, List<ValueLocation> found) =>
@@ -273,6 +313,7 @@ public sealed partial class ShardStore : IDisposable
         if (commit <= CommitLsn)
             return;
         _state.CommitThrough(commit);
+        _keyCharge.Set(_state.Directory.BudgetedBytes + _checksumBytes);
         Log.SetCommitLsn(commit);
         _hints?.Offer(commit);
         if (_merge is { } merge)
@@ -295,6 +336,7 @@ public sealed partial class ShardStore : IDisposable
         _keep = keep;
         _truncating = true;
         _state.TruncateAfter(keep);
+        Meter.Reset();
         try
         {
             Log.TruncateAfter(keep, failure =>
@@ -317,7 +359,8 @@ public sealed partial class ShardStore : IDisposable
     public bool ReclaimMemory()
     {
         _state.Directory.Reclaim(tableBuckets: 1024);
-        return _merge?.Apply(RelocationsPerCall) == true;
+        ChargeFiles();
+        return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables;
     }
 
     /// <summary>
@@ -328,6 +371,7 @@ public sealed partial class ShardStore : IDisposable
     {
         if (!_closing.Begins(done))
             return;
+        _scrubber?.Stop();
         _merge?.Stop();
         if (_hints is { } hints)
             hints.Stop(CloseAfterMerge);
@@ -349,8 +393,17 @@ public sealed partial class ShardStore : IDisposable
         if (_disposed)
             return;
         _disposed = true;
+        _keyCharge.Set(0);
         _hints?.Stop();
+        _scrubber?.Stop();
         _merge?.Stop();
         _state.Dispose();
+    }
+
+    private void ChargeFiles()
+    {
+        var bytes = Log.Segments.Sum(static segment => segment.WrittenBytes) + _state.DataFiles.Current.Sum(static file => file.Info.Bytes);
+        _checksumBytes = bytes / CheckedFile.BytesPerMemoryByte;
+        _keyCharge.Set(_state.Directory.BudgetedBytes + _checksumBytes);
     }
 }

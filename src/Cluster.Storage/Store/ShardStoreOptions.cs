@@ -23,5 +23,7 @@ public sealed record ShardStoreOptions
 
     public KeyHasher Hasher { get; init; } = KeyHasher.Random();
 
+    internal MemoryBudget Memory { get; init; } = MemoryBudget.OfProcess;
+
     public EpochDomain Epochs { get; init; } = EpochDomain.Shared;
 }

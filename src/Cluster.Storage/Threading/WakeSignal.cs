@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
@@ -11,10 +12,17 @@ internal sealed unsafe partial class WakeSignal
     private const int Idle = 0, Signaled = 1, Waiting = 2;
     private const int WaitPrivate = 128, WakePrivate = 129;
 
-    private static readonly long FutexCall = SystemCalls.Of(RuntimeInformation.ProcessArchitecture).Futex;
+    private static readonly long FutexCall = FutexCallOf(RuntimeInformation.ProcessArchitecture);
 
     /// <summary>The kernel knows the word by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
+
+    /// <summary>Another system would take the number of the call for one of its own.</summary>
+    public WakeSignal() => PosixFileLayer.RequirePlatform();
+
+    /// <summary>The C library has no function for it.</summary>
+    public static long FutexCallOf(Architecture processor) =>
+        processor switch { Architecture.X64 => 202, Architecture.Ppc64le => 221, Architecture.S390x => 238, _ => 98 };
 
     public void Set()
     {

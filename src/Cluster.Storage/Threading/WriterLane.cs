@@ -17,14 +17,7 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     /// <summary>200 µs. An owner that waited for the sync takes about 70 µs to wake before it can submit more records.</summary>
     private static readonly long PollTicks = Stopwatch.Frequency / 5_000;
 
-    /// <summary>A writer runs for a few microseconds between two waits, and clients wait for it.</summary>
-    private static readonly TimeSpan WriterSlice = TimeSpan.FromMicroseconds(100);
-
-    /// <summary>Longer than that of any other thread, so that each can interrupt a merge.</summary>
-    private static readonly TimeSpan BackgroundSlice = TimeSpan.FromMilliseconds(5);
-
     private readonly long _lookTicks;
-    private readonly TimeSpan _slice;
 
     private readonly Lock _gate = new();
     private readonly WakeSignal _wake = new();
@@ -38,11 +31,10 @@ internal sealed class WriterLane : IStorageLane, IDisposable
     private int _luck = LuckMax / 2;
     private int _rounds;
 
-    /// <param name="isUrgent">False for work that no client waits for. Such a lane does not poll, and gives way to other threads.</param>
+    /// <param name="isUrgent">False for work that no client waits for. Such a lane does not poll.</param>
     public WriterLane(string name, bool isUrgent = true)
     {
         _lookTicks = isUrgent && Environment.ProcessorCount > 1 ? PollTicks : 0;
-        _slice = isUrgent ? WriterSlice : BackgroundSlice;
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
@@ -93,7 +85,6 @@ internal sealed class WriterLane : IStorageLane, IDisposable
 
     private void Run()
     {
-        TimeSlice.Request(_slice);
         while (Next())
         {
             foreach (var participant in _running)

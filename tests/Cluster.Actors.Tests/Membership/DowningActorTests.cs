@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Remote;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Tests.Wire;
@@ -19,6 +20,17 @@ public sealed class DowningActorTests
     {
         var topology = Snapshot with { Penalties = new Dictionary<Guid, int> { [Node.Id] = penalty } };
         Assert.Equal(downs, DowningActor.CanTellTheDead(topology, Node.Id));
+    }
+
+    [Theory]
+    [InlineData(MemberStatus.Up, false)]
+    [InlineData(MemberStatus.Joining, true)]
+    [InlineData(MemberStatus.Leaving, true)]
+    [InlineData(MemberStatus.Down, true)]
+    public void An_unreachable_node_is_downed_only_if_it_holds_up_a_change(MemberStatus other, bool downs)
+    {
+        Assert.Equal(downs, DowningActor.IsInTheWay(Address.Parse(Node.Remote), [MemberStatus.Up, other], Snapshot));
+        Assert.True(DowningActor.IsInTheWay(Address.Parse("akka.tcp://c@forgotten:1"), [MemberStatus.Up, other], Snapshot));
     }
 
     [Theory]

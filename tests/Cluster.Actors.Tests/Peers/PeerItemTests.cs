@@ -3,6 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
 using Cluster.Storage;
+using Cluster.Storage.Integrity;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;
@@ -24,6 +25,11 @@ public sealed class PeerItemTests
             switch (message, back)
             {
                 case (Pull a, Pull b): Assert.Equal(a, b); break;
+                case (IRepairMessage a and not RepairReply, IRepairMessage b): Assert.Equal(a, b); break;
+                case (RepairReply a, RepairReply b):
+                    Assert.Equal(a.Answer with { Copies = default }, b.Answer with { Copies = default });
+                    Assert.Equal(a.Answer.Copies.ToArray(), b.Answer.Copies.ToArray());
+                    break;
                 case (Ack a, Ack b): Assert.Equal(a, b); break;
                 case (VoteRequest a, VoteRequest b): Assert.Equal(a, b); break;
                 case (VoteReply a, VoteReply b): Assert.Equal(a, b); break;
@@ -123,6 +129,11 @@ public sealed class PeerItemTests
             Number(), Guid.NewGuid(), new Cluster.Storage.Snapshots.SnapshotPosition(random.Next(), Number()), Number(), Number());
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Chunk, new ReceivedBytes(records));
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Gone);
+        var query = new RepairQuery(RepairQueryKind.Operations, new Lsn(Number()), new Lsn(Number()), 4096);
+        yield return new RepairRequest(query);
+        yield return new RepairReply(new RepairAnswer(query, new Lsn(Number()), new Lsn(Number()), records));
+        yield return new RecordWanted();
+        yield return new ReleaseWanted(new Lsn(66));
         var stamp = new SessionStamp(Guid.NewGuid(), Number());
         yield return new ArgumentsAhead(stamp, records);
         yield return new ArgumentsHeld(stamp);

@@ -178,6 +178,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Guarantee", "G9")]
     public async Task A_node_of_another_cluster_gets_no_link()
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId);
@@ -238,6 +239,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Guarantee", "G9")]
     public async Task A_node_with_another_shard_count_gets_no_link()
     {
         var a = Start(Guid.NewGuid(), 0, ClusterId, shards: 64);
@@ -269,6 +271,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Guarantee", "G9")]
     public async Task Large_shard_numbers_are_not_truncated_on_the_wire()
     {
         var (a, b) = await Link();

@@ -34,6 +34,22 @@ public sealed class BrokerTests
     }
 
     [Fact]
+    public void A_flush_of_scripts_reaches_a_peer_once_even_if_its_stream_was_given_up()
+    {
+        int flushes = 0;
+        _b.ScriptsFlushed = () => flushes++;
+        _a.FlushScriptsOfPeers(DateTimeOffset.UnixEpoch);
+        Exchange();
+        _toB.Restart();
+        Exchange();
+        Assert.Equal(1, flushes);
+        _a.FlushScriptsOfPeers(DateTimeOffset.UnixEpoch);
+        _toB.Restart();
+        Exchange();
+        Assert.Equal(2, flushes);
+    }
+
+    [Fact]
     public void A_costly_pattern_on_another_node_ends_only_its_own_subscriber()
     {
         var costly = new Client();

@@ -7,6 +7,7 @@ public sealed class BackOffTests
 {
     /// <summary>Otherwise a short break after a long outage would start with the longest wait.</summary>
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void A_cancel_or_a_new_cause_resets_the_wait()
     {
         var backOff = new BackOff();
@@ -19,6 +20,7 @@ public sealed class BackOffTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void The_wait_stays_within_its_limit()
     {
         var backOff = new BackOff();

@@ -19,6 +19,7 @@ public sealed class BlockingTests : ShardTestKit
     [InlineData(Change.None)]
     [InlineData(Change.Transfer)]
     [InlineData(Change.Crash)]
+    [Trait("Guarantee", "G37")]
     public async Task Waiters_on_several_nodes_are_served_in_order_of_arrival(Change change)
     {
         using var shards = Start();

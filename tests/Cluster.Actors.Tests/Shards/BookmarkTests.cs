@@ -6,6 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class BookmarkTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G20")]
     public async Task A_replica_that_has_reached_a_bookmark_shows_what_was_written_before_it()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -26,6 +27,7 @@ public sealed class BookmarkTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G20")]
     public async Task A_bookmark_of_another_term_is_lost_and_a_future_one_waits_for_its_record_or_its_timeout()
     {
         using var shards = new TestShards(Sys, nodes: 1);

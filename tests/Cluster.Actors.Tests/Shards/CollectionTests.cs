@@ -66,6 +66,7 @@ public sealed class CollectionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G19")]
     public async Task A_READONLY_read_of_a_collection_is_answered_whether_or_not_it_needs_the_leader()
     {
         using var shards = await Start(nodes: 3, actorStepsMax: 10_000);
@@ -104,6 +105,7 @@ public sealed class CollectionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G38")]
     public async Task Pops_in_flight_at_a_dead_leader_return_every_long_element_once()
     {
         const int elements = 600;
@@ -129,6 +131,7 @@ public sealed class CollectionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G38")]
     public async Task The_next_leader_repeats_the_long_reply_of_a_named_pop()
     {
         using var shards = await Start(nodes: 3);

@@ -153,6 +153,7 @@ public sealed class CommandBatchTests
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.ASCII.GetString(bytes);
 
     [Fact]
+    [Trait("Guarantee", "G32")]
     public void A_named_write_that_no_shard_accepts_has_an_unknown_outcome()
     {
         var batch = CommandBatch.Rent();

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class DivergenceTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G10")]
     public async Task A_diverged_replica_stays_fenced_after_a_restart()
     {
         using var shards = new TestShards(Sys, nodes: 3);

@@ -24,7 +24,7 @@ public sealed class ForwardingTests
 
     public ForwardingTests()
     {
-        _sender = new ForwardSender(3, Client, _wire, new ShardSettings(), firstStream: 100);
+        _sender = new ForwardSender(3, Client, _wire, new ShardSettings(), firstStream: 100, TimeProvider.System);
         _sender.SetReplicas([Client, Leader, Other]);
     }
 
@@ -197,6 +197,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G30")]
     public void A_session_write_whose_reply_was_lost_is_repeated_when_the_link_returns()
     {
         Leads(Leader, 1);
@@ -225,6 +226,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G4")]
     public void Without_a_leader_a_write_is_definitely_rejected_in_time()
     {
         Submit("a");
@@ -235,6 +237,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G30")]
     public void A_write_to_an_unreachable_leader_times_out_as_unknown()
     {
         _sender.LeaderIs(Leader, 1, now: 0);
@@ -273,6 +276,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void Batches_wait_during_a_leadership_transfer_and_none_is_rejected()
     {
         Leads(Leader, 1);
@@ -305,6 +309,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void Forwarding_resumes_after_a_failed_transfer()
     {
         Leads(Leader, 1);

@@ -12,6 +12,7 @@ public sealed class LeadershipTransferTests : ShardTestKit
     private const int Attempts = 4;
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public async Task A_leader_that_leaves_under_load_rejects_no_command_and_loses_no_write()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(1) });

@@ -65,6 +65,7 @@ public sealed class OneReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G2")]
     public async Task Acknowledged_writes_outlive_a_kill()
     {
         using var shards = new TestShards(Sys, nodes: 1);
@@ -128,7 +129,7 @@ public sealed class OneReplicaTests : ShardTestKit
         var fatal = client.Submit(0, b =>
         {
             b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
-            b.Add(CommandKind.Increment, "n0"u8); // without its number: no client can send this
+            b.Add(CommandKind.Set, "n0"u8, flags: CommandFlags.Expires); // without its time: no client can send this
         });
         var behind = client.Set(0, "b", "1");
         // This reply proves that the shard has taken the batches above.
@@ -167,6 +168,7 @@ public sealed class OneReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G2")]
     public async Task A_local_write_is_answered_and_kept()
     {
         using var shards = new TestShards(Sys, nodes: 1);

@@ -38,6 +38,22 @@ public sealed class ParkedShardTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_status_that_reaches_a_parked_leader_is_shown()
+    {
+        using var shards = Idle(out _);
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
+        await AllParked(shards);
+        var leader = await LeaderOf(shards);
+        var follower = shards.Nodes.First(node => node != leader).Id;
+
+        await UntilHolds(() =>
+        {
+            leader.Actor!.Tell(new ShardInbound(follower, new ReplicaStatusMessage(ShardState.Stopping, 1, 1, 0, 0)), null);
+            Assert.Contains(leader.Cell.Replicas, replica => replica.State == ShardState.Stopping);
+        });
+    }
+
+    [Fact]
     public async Task A_parked_shard_replaces_an_unreachable_leader()
     {
         using var shards = Idle(out _);

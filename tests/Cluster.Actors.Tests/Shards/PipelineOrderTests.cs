@@ -8,6 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class PipelineOrderTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G25")]
     public async Task Pipelines_match_the_model_across_transfers_and_nothing_is_rejected()
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);
@@ -16,6 +17,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G18")]
     public async Task Pipelines_match_the_model_across_failovers()
     {
         using var shards = Start(nodes: 3);
@@ -28,6 +30,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G17")]
     public async Task Scan_and_count_at_a_new_leader_include_every_acknowledged_key()
     {
         using var shards = Start(nodes: 3);
@@ -56,6 +59,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G18")]
     public async Task A_read_never_sees_a_later_write_whose_batch_waited_for_the_disk()
     {
         using var shards = Start(nodes: 5, electionSeconds: 1);
@@ -79,6 +83,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G18")]
     public async Task A_read_sees_an_earlier_write_whose_batch_waited_for_the_disk()
     {
         using var shards = Start(nodes: 3);
@@ -113,6 +118,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     [Theory]
     [InlineData(CommandKind.Get)]
     [InlineData(CommandKind.GetDelete)]
+    [Trait("Guarantee", "G25")]
     public async Task A_transfer_finishes_a_forward_that_waits_for_the_disk(CommandKind cold)
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);

@@ -13,6 +13,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class PlacementFollowTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G26")]
     public async Task A_shard_that_moves_from_node_to_node_rejects_no_command_loses_no_write_and_leaves_nothing_behind()
     {
         using var shards = BornOnTheFirst(nodes: 4);
@@ -49,6 +50,7 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G19")]
     public async Task A_new_replica_never_shows_an_empty_shard_to_READONLY_reads()
     {
         using var shards = BornOnTheFirst(nodes: 2);

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class PolicyTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G12")]
     public async Task Every_policy_is_fulfilled_wherever_the_client_is()
     {
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 1] };
@@ -28,6 +29,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G15")]
     public async Task A_policy_that_the_configuration_cannot_fulfil_is_rejected_before_anything_is_appended()
     {
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 1] };
@@ -59,6 +61,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G4")]
     public async Task A_write_that_misses_its_policy_times_out_as_unknown_with_its_LSN_and_is_kept()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(1) });
@@ -80,6 +83,7 @@ public sealed class PolicyTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G15")]
     public async Task A_write_that_needs_an_unreachable_region_is_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 3) { Regions = [0, 1, 2] };

@@ -6,6 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class RegistryTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G20")]
     public async Task The_leader_reports_each_replicas_progress_and_the_safe_replay_LSN()
     {
         using var shards = new TestShards(Sys, nodes: 3);

@@ -11,7 +11,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>Two attempts of one write of a session at one leader, of which the older one waits for values (R11).</summary>
-public sealed class RepeatedEvaluationTests : IDisposable
+public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
 {
     private static readonly Term Term = new(1);
 
@@ -88,6 +88,7 @@ public sealed class RepeatedEvaluationTests : IDisposable
     }
 
     [Fact]
+    [Trait("Guarantee", "G18")]
     public void A_held_read_from_a_closed_stream_does_not_see_a_write_of_the_next_stream()
     {
         var read = CommandBatch.Rent();
@@ -189,10 +190,12 @@ public sealed class RepeatedEvaluationTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
+    void IBatchOwner.Completed(CommandBatch batch) => Assert.Fail("an evaluator completes no batch");
+
     private int Evaluate(CommandBatch batch, int from)
     {
-        var dependency = ReplyDependency.None;
-        return _evaluator.Evaluate(batch, from, Term, fetched: null, ref dependency);
+        batch.Owner ??= this;
+        return _evaluator.Evaluate(batch, Term, new HeldBatch(batch) { Next = from }).Next;
     }
 
     private CommandBatch Batch(int commands)

@@ -20,6 +20,7 @@ public sealed class RepeatedWriteTests : ShardTestKit
 
     [Theory]
     [MemberData(nameof(PoliciesAndCauses))]
+    [Trait("Guarantee", "G12")]
     public async Task A_repeated_write_is_answered_only_when_its_policy_is_met(string policy, string cause)
     {
         using var shards = new TestShards(Sys, nodes: 5, settings: s => s with { WriteTimeout = Patience }) { Regions = [0, 0, 0, 0, 1] };
@@ -60,6 +61,7 @@ public sealed class RepeatedWriteTests : ShardTestKit
     [InlineData(CommandKind.Append, "a")]
     [InlineData(CommandKind.Delete, "a")]
     [InlineData(CommandKind.Delete, "missing")]
+    [Trait("Guarantee", "G33")]
     public async Task Another_command_under_a_used_sequence_changes_nothing(CommandKind first, string key)
     {
         using var shards = new TestShards(Sys, nodes: 1);

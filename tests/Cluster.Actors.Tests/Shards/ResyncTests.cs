@@ -11,6 +11,7 @@ public sealed partial class ResyncTests : ShardTestKit
     private const int Keys = 40;
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public async Task A_replica_behind_the_retained_log_resyncs_by_snapshot_over_a_lossy_link()
     {
         using var shards = WithShortLog();
@@ -33,6 +34,7 @@ public sealed partial class ResyncTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G20")]
     public async Task Until_a_snapshot_has_come_the_old_data_is_served_and_marked_as_stale()
     {
         using var shards = WithShortLog();
@@ -130,8 +132,8 @@ public sealed partial class ResyncTests : ShardTestKit
         if (damaged)
         {
             string segment = Directory.GetFiles(away.ShardFolder, "wal-*.seg").Order(StringComparer.Ordinal).First();
-            using var file = File.Open(segment, FileMode.Open, FileAccess.ReadWrite);
-            file.Write("not the header of a segment"u8);
+            // A header alone would be repaired in place.
+            File.WriteAllBytes(segment, new byte[new FileInfo(segment).Length]);
         }
         else
         {

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class RunningNodeWeakPointTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G20"), Trait("Guarantee", "G22"), Trait("Guarantee", "G32")]
     public async Task Election_and_truncation_happen_without_an_operator()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -47,6 +48,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public async Task A_replica_can_stop_while_its_leader_is_unreachable()
     {
         using var shards = new TestShards(Sys, nodes: 3);

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class SessionRetryTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G29")]
     public async Task Increments_and_transactions_in_flight_at_a_dead_leader_apply_exactly_once()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
@@ -56,6 +57,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G33")]
     public async Task The_next_leader_repeats_the_replies_of_named_writes_without_applying_them_again()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -95,9 +97,8 @@ public sealed class SessionRetryTests : ShardTestKit
         await (await LeaderOf(shards)).Kill();
         var survivor = shards.Nodes.First(n => n.Actor is not null).Client();
         for (int i = commands.Length; i > 0; i--) Assert.Equal(commands[i - 1].Reply, await Named(survivor, i, commands[i - 1].Add));
-        // Too long to be kept; and a reply that the command could not have had.
-        Assert.StartsWith("APPLIED this sequence was applied before",
-            await Named(survivor, commands.Length + 1, b => b.Add(CommandKind.GetDelete, "big"u8)));
+        Assert.Equal(new string('b', 1000), await Named(survivor, commands.Length + 1, b => b.Add(CommandKind.GetDelete, "big"u8)));
+        // Replies that the commands could not have had.
         Assert.StartsWith("APPLIED this sequence was applied before", await Named(survivor, 2, b => b.Add(CommandKind.Get, "k"u8)));
         Assert.StartsWith("APPLIED this sequence was applied before",
             await Named(survivor, 1, b => TestClient.AddTransaction(b, c => c.Add(CommandKind.Get, "k"u8))));
@@ -120,6 +121,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G29")]
     public async Task A_batch_that_waits_for_the_disk_during_a_failover_applies_exactly_once()
     {
         using var shards =
@@ -188,6 +190,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
     public async Task A_write_that_waited_for_the_disk_keeps_its_place_across_a_failover()
     {
         using var shards = await WithColdValues();
@@ -212,6 +215,7 @@ public sealed class SessionRetryTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
     public async Task A_write_queued_at_a_paused_leader_is_never_applied_after_later_ones()
     {
         using var goesOn = new ManualResetEventSlim();

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class SessionTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G29")]
     public async Task Session_writes_in_flight_at_a_dead_leader_apply_exactly_once()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
@@ -45,6 +46,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G29"), Trait("Guarantee", "G30")]
     public async Task Session_writes_at_an_isolated_leader_succeed_through_the_next_one()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromSeconds(18) });
@@ -64,6 +66,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G5"), Trait("Guarantee", "G30"), Trait("Guarantee", "G31"), Trait("Guarantee", "G32"), Trait("Guarantee", "G33")]
     public async Task A_repeated_named_write_gets_its_first_reply_and_is_not_applied_again()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -105,6 +108,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G15"), Trait("Guarantee", "G32")]
     public async Task A_rejected_named_write_does_not_use_up_its_sequence()
     {
         using var shards = new TestShards(Sys, nodes: 1);
@@ -128,6 +132,7 @@ public sealed class SessionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G30"), Trait("Guarantee", "G34")]
     public async Task A_named_write_older_than_the_kept_replies_is_unknown_and_not_applied_again()
     {
         using var shards = new TestShards(Sys, nodes: 1);

@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>Waits for shard tests. Each waits for an event, so the timeout matters only on a failure.</summary>
-public abstract class ShardTestKit : TestKit
+public abstract class ShardTestKit(string config = "") : TestKit(config)
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 

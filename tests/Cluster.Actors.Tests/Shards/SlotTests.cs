@@ -13,6 +13,7 @@ public sealed class SlotTests : ShardTestKit
     private const int Keys = 40;
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public async Task A_slot_creation_succeeds_only_when_committed_and_can_be_repeated()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -51,6 +52,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public async Task A_slot_holds_the_log_across_leaders_until_it_advances()
     {
         using var shards = WithShortLog(Sys);
@@ -100,6 +102,7 @@ public sealed class SlotTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public async Task Reading_or_advancing_never_creates_a_slot()
     {
         using var shards = new TestShards(Sys, nodes: 3);

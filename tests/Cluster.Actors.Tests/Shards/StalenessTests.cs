@@ -9,6 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class StalenessTests : ShardTestKit
 {
     [Fact]
+    [Trait("Guarantee", "G21")]
     public async Task An_isolated_replica_rejects_bounded_reads_and_names_its_leader_and_lag()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -45,6 +46,7 @@ public sealed class StalenessTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G21")]
     public async Task A_parked_replica_answers_reads_with_a_bound()
     {
         using var shards =
@@ -62,6 +64,7 @@ public sealed class StalenessTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G21")]
     public async Task A_new_leader_makes_no_replica_fresh_before_it_commits_in_its_term()
     {
         using var shards = new TestShards(Sys, nodes: 3);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Storage;
 using Cluster.Storage.Log;
@@ -17,6 +18,7 @@ internal sealed class TestShardNode : IDisposable
     private readonly TestShards _owner;
     private readonly string _folder;
     private WriterPool? _writers;
+    private IActorRef? _slotManager;
     private LocalShard? _local;
     private ShardServices? _services;
 
@@ -51,6 +53,9 @@ internal sealed class TestShardNode : IDisposable
 
     /// <summary>The node's threads for reads from disk: one.</summary>
     public IBlockingWorkers Workers => _services!.Workers;
+
+    /// <summary>Gets the slot manager's orders in place of the shard.</summary>
+    public IActorRef? OrdersGoTo { get; set; }
 
     public FaultyFiles Files { get; } = new();
 
@@ -93,6 +98,7 @@ internal sealed class TestShardNode : IDisposable
             Regions = _owner.Regions.Select((region, i) => (_owner.Nodes[i].Id, region)).ToDictionary(),
         };
         StartActor();
+        _slotManager = _owner.System.ActorOf(SlotManager.Props(new SlotServices(Shards, _services.SlotPolicies, _ => OrdersGoTo ?? Actor)));
     }
 
     /// <summary>An actor on the store that is open already.</summary>
@@ -118,6 +124,7 @@ internal sealed class TestShardNode : IDisposable
     {
         if (Actor is null) return;
         _owner.Network.Isolate(Id);
+        _slotManager.Tell(PoisonPill.Instance);
         await StopActor();
         _services!.Ticker.Dispose();
         _services.Workers.Dispose();

@@ -47,6 +47,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public async Task A_killed_leader_loses_nothing_acknowledged_and_catches_up()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -113,6 +114,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G4")]
     public async Task Without_a_majority_appended_writes_are_unknown_and_new_commands_are_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { WriteTimeout = TimeSpan.FromMilliseconds(600) });
@@ -200,6 +202,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G7")]
     public async Task A_leader_whose_disk_fails_steps_down_and_its_clients_continue()
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -222,6 +225,7 @@ public sealed class ThreeReplicaTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public async Task A_stopping_leader_announces_its_resignation()
     {
         using var shards = new TestShards(Sys, nodes: 3);

@@ -31,6 +31,7 @@ public sealed class TransactionTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G35")]
     public async Task A_transaction_survives_a_kill()
     {
         using var shards = new TestShards(Sys, nodes: 1);

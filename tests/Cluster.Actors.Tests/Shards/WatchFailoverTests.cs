@@ -9,6 +9,7 @@ public sealed class WatchFailoverTests : ShardTestKit
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Guarantee", "G36")]
     public async Task The_next_leader_runs_a_transaction_only_if_its_watched_keys_are_unchanged(bool isKilled)
     {
         using var shards = new TestShards(Sys, nodes: 3);
@@ -64,6 +65,7 @@ public sealed class WatchFailoverTests : ShardTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G36")]
     public async Task A_truncation_aborts_only_the_watch_that_saw_a_truncated_change()
     {
         using var shards = new TestShards(Sys, nodes: 3);

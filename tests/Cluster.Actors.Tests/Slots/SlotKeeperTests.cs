@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Storage;
@@ -6,25 +7,75 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Slots;
 
-/// <summary>The leader's slot decisions, without files and with a test clock.</summary>
-public sealed class SlotKeeperTests
+/// <summary>The slot decisions of a leader and its manager, without files and with a test clock.</summary>
+public sealed class SlotKeeperTests : ISlotEffects
 {
     private const long Second = 1_000_000;
 
     private static readonly Member[] Members = [.. Enumerable.Range(1, 3).Select(i => new Member(new Guid(i, 0, 0, new byte[8]), i))];
 
     private readonly SlotKeeper _keeper = new();
+    private readonly ShardDirectory _directory = new(1);
+    private readonly SlotRetention _retention;
+    private readonly List<SlotStatus> _ordered = [];
     private readonly TableLog _log = new();
     private readonly List<SlotStatus> _news = [];
     private readonly SlotPolicy _policy =
         new() { Replicas = new ReplicationSlotLimits(0, 1000, 0), Others = new ReplicationSlotLimits(0, 5000, 60 * Second) };
     private Configuration _configuration = new(Lsn.None, [.. Members], []);
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
-    private long _now = 100 * Second;
+    private long _now = 10_000 * Second;
 
-    public SlotKeeperTests() => _keeper.BeginLeading(_now);
+    public SlotKeeperTests()
+    {
+        _keeper.BeginLeading(_now);
+        _directory[0].State = ShardState.Leading;
+        _retention = new SlotRetention(_directory, this);
+    }
+
+    private List<SlotEventKind> Events { get; } = [];
+
+    void ISlotEffects.Send(int shard, SlotRequest request) => _ordered.Add(((InvalidateSlot)request).Seen);
+
+    void ISlotEffects.Alarm(int shard, SlotStatus standing) => _news.Add(standing);
+
+    void ISlotEffects.Record(int shard, SlotEventKind kind, SlotStatus standing) => Events.Add(kind);
 
     [Fact]
+    public void Slots_of_an_idle_shard_pass_the_record_that_a_replica_waits_to_release_and_then_rest()
+    {
+        Decide();
+        _log.Write(50);
+        for (int i = 0; i < 3; i++) Idle();
+        var end = _table.Floor;
+        Assert.Equal(0, Idle());
+
+        _keeper.Awaited = end;
+
+        Assert.Equal([1, 0], [Idle(), Idle()]);
+        Assert.True(_table.Floor > end);
+
+        int Idle()
+        {
+            _log.Write(1, quiet: true);
+            for (int member = 0; member < 3; member++) Hear(member, _log.Last.Value);
+            return Decide(after: 11 * Second);
+        }
+    }
+
+    [Fact]
+    public void A_new_leader_gives_a_silent_holder_time_to_report()
+    {
+        Decide();
+        _log.Write(1200);
+        for (int i = 0; i < 4; i++) Decide(after: Second);
+        Assert.True(Slot(2).IsValid);
+        Decide(after: Second);
+        Assert.False(Slot(2).IsValid);
+    }
+
+    [Fact]
+    [Trait("Guarantee", "G39")]
     public void A_new_leader_keeps_a_slot_in_place_until_its_replica_reports()
     {
         Decide();
@@ -49,6 +100,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void Advances_are_logged_per_interval_or_segment_and_not_per_acknowledgement()
     {
         Decide();
@@ -65,6 +117,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void An_idle_shard_stops_writing_slot_records()
     {
         Decide();
@@ -78,6 +131,7 @@ public sealed class SlotKeeperTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void A_slot_is_at_risk_before_it_is_lost_and_is_replaced_after_a_resync()
     {
         Decide();
@@ -103,6 +157,7 @@ public sealed class SlotKeeperTests
         Decide(after: Second);
         Assert.True(Slot(2).IsValid);
         Assert.True(Slot(2).Restart >= _log.Last - 11, $"it holds the log from {Slot(2).Restart} on");
+        Assert.Equal([SlotEventKind.AtRisk, SlotEventKind.Lost, SlotEventKind.Reserved], Events);
     }
 
     [Fact]
@@ -134,6 +189,7 @@ public sealed class SlotKeeperTests
         Decide(after: 50 * Second);
         Assert.True(_table.Find("changes")!.IsValid);
         _keeper.Confirmed(_table.Find("changes")!, new Lsn(3), _log.Last, _now);
+        Decide();
         Decide(after: 50 * Second);
         Assert.True(_table.Find("changes")!.IsValid);
         Decide(after: 20 * Second);
@@ -151,16 +207,10 @@ public sealed class SlotKeeperTests
         Decide();
         Record([SlotOperation.Create("changes", ReplicationSlotKind.Consumer)]);
         _log.Write(50);
-        _keeper.Confirmed(_table.Find("changes")!, _log.Last - 20, _log.Last, _now);
+        _keeper.Confirmed(_table.Find("changes")!, _log.Last - 20, _log.Last, _now + leap * Second);
         Decide();
         long spokeAt = _now;
-        var operations = new List<SlotOperation>();
-        while (!operations.Exists(o => o.Kind == SlotOperationKind.Invalidate && o.Name == "changes") && _now - spokeAt < 7200 * Second)
-        {
-            _now += Second;
-            _keeper.Decide(_table, _configuration, _log, _policy, _now, _now + leap * Second, operations, _news);
-        }
-
+        while (_table.Find("changes")!.IsValid && _now - spokeAt < 7200 * Second) Decide(after: Second);
         Assert.Equal(_policy.Others.IdleMicros + Second, _now - spokeAt);
     }
 
@@ -171,10 +221,18 @@ public sealed class SlotKeeperTests
     {
         _now += after;
         var operations = new List<SlotOperation>();
-        _keeper.Decide(_table, _configuration, _log, _policy, _now, _now, operations, _news);
-        if (operations.Count == 0) return 0;
-        Record([.. operations]);
-        return 1;
+        _keeper.Decide(_table, _configuration, _log, _policy, _now, operations);
+        if (operations.Count > 0) Record([.. operations]);
+        _directory[0].Slots = new SlotReport(Leads: true, [.. _table.Slots.Select(slot => _keeper.Measure(slot, _log, _policy, _now))]);
+        _retention.Review(_policy, _now);
+        foreach (var seen in _ordered)
+        {
+            Record([SlotOperation.Invalidate(seen.Slot, seen.Passed)]);
+            _retention.Answered(new SlotAnswer(0, SlotVerdict.Done, _table.Find(seen.Slot.Name), null, seen));
+        }
+
+        _ordered.Clear();
+        return Math.Sign(operations.Count);
     }
 
     private void Record(SlotOperation[] operations)

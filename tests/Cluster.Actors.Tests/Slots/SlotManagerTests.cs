@@ -5,6 +5,8 @@ using Akka.TestKit.Xunit2;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Tests.Persistence;
+using Cluster.Actors.Tests.Wire;
+using Cluster.Actors.Topology;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;
@@ -14,7 +16,6 @@ namespace Cluster.Actors.Tests.Slots;
 public sealed class SlotManagerTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly Guid Self = Guid.NewGuid();
 
     private readonly PluginFolder _folder = new();
     private readonly ShardDirectory _directory = new(2);
@@ -86,10 +87,34 @@ public sealed class SlotManagerTests : IDisposable
             warnings.FishForMessage<Akka.Event.Warning>(warning => $"{warning.Message}".Contains("cannot be read or written"), Patience);
             manager.Tell(GetSlotSettings.Instance, kit.TestActor);
             kit.ExpectMsg<SlotManagerUnavailable>(Patience);
+            Assert.Equal(default, policies.Current.Others);
 
             File.Delete(_folder.Path);
             Directory.Move(volume + "-away", _folder.Path);
             kit.AwaitCondition(() => policies.Current.Others.Bytes == 5000, Patience);
+        });
+    }
+
+    [Fact]
+    public void Below_level_7_a_node_takes_over_the_limits_and_the_whole_history_of_another()
+    {
+        var theirs = new SlotSummary(History: 1, new SlotDefaults(new SetSlotLimits(7, 5000, 0), SlotLimitsOrigin.Journal));
+        SlotEvent[] events = [.. Enumerable.Range(1, 120).Select(at => new SlotEvent(at, 0, "feed", SlotEventKind.AtRisk, 1, 2, ""))];
+        InSystem((kit, policies) =>
+        {
+            var (manager, peer) = (Manager(kit, policies, ControlSamples.Content with { Level = 6 }), kit.CreateTestProbe());
+            manager.Tell(new RecordSlotEvents([.. events]));
+            for (int report = 0; report < 3; report++) manager.Tell(new PeerSlots(Guid.Empty, theirs, peer.Ref));
+            var sent = new SlotHistory();
+            while (sent.Events.Length < events.Length) sent.Add(peer.ExpectMsg<RecordSlotEvents>(Patience).Events);
+            Ask(kit, manager, GetSlotSettings.Instance);
+            Assert.Equal(theirs with { History = sent.Digest }, policies.Summary);
+        });
+        InSystem((kit, policies) =>
+        {
+            var settings = Ask(kit, Manager(kit, policies), GetSlotSettings.Instance);
+            Assert.Equal(theirs.Own.Limits, settings.Limits);
+            Assert.Equal(events, settings.History.ToArray());
         });
     }
 
@@ -102,12 +127,12 @@ public sealed class SlotManagerTests : IDisposable
                 LastSeen = 1,
             Invalidation = state == SlotState.Lost ? SlotInvalidation.HorizonBytes : SlotInvalidation.None,
         };
-        _directory[1].Leadership = new ShardLeadership(3, Self);
+        _directory[1].State = ShardState.Leading;
         _directory[1].Slots = new SlotReport(Leads: true, [new SlotStatus(slot, state, 100, -1, 10, -1)]);
     }
 
-    private IActorRef Manager(TestKit kit, SlotPolicies policies) =>
-        kit.Sys.ActorOf(SlotWatcher.Props(Self, _directory, policies, TimeProvider.System));
+    private IActorRef Manager(TestKit kit, SlotPolicies policies, TopologyContent? topology = null) =>
+        kit.Sys.ActorOf(SlotManager.Props(new SlotServices(_directory, policies, _ => null) { Topology = () => topology }));
 
     private static SlotSettings Ask(TestKit kit, IActorRef manager, object request)
     {

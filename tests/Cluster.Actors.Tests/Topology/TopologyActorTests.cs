@@ -41,7 +41,7 @@ public sealed class TopologyActorTests() : TestKit("""
     private static NodeEntry Entry(int number) => new(Guid.NewGuid(), $"n{number}", $"akka.tcp://c@127.0.0.1:{number}", "", "", "");
 
     /// <summary>Without shards the actor sends nothing to other nodes.</summary>
-    private static NodeContext ContextOf(NodeEntry self) => new()
+    internal static NodeContext ContextOf(NodeEntry self) => new()
     {
         Contact = new DiscoverySettings
         {
@@ -49,7 +49,7 @@ public sealed class TopologyActorTests() : TestKit("""
         },
         Clocks = new NodeClocks(new HybridClock(TimeProvider.System), 1),
         Time = TimeProvider.System,
-        Membership = new MembershipSettings(),
+        Membership = new MembershipSettings { DownAfter = TimeSpan.FromHours(1) }, // Silence alone marks no node.
         BootstrapStore = null!,
         Host = null!,
         OpenShards = null!,

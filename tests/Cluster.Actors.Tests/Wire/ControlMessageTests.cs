@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Xunit;
@@ -33,7 +34,7 @@ public sealed class ControlMessageTests(ControlFixture fixture) : IClassFixture<
     public void A_message_of_plain_fields_comes_back_equal()
     {
         foreach (var sample in ControlSamples.All.Where(s =>
-            s is not (ContactInfo or NodesMoved or Propose or ProposalConflict or TopologyCommitted or NodeReport)))
+            s is not (ContactInfo or NodesMoved or Propose or ProposalConflict or TopologyCommitted or NodeReport or RecordSlotEvents)))
             Assert.Equal(sample, fixture.Serializer.FromBinary(fixture.Serializer.ToBinary(sample), fixture.Serializer.Manifest(sample)));
     }
 

@@ -1,5 +1,6 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 
@@ -35,9 +36,12 @@ internal static class ControlSamples
         new AnnounceRefused("because"),
         new GrantRequest(Guid.NewGuid(), 5),
         new GrantAnswer(Guid.NewGuid(), true, "there"),
-        new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])], Penalty: 2, Unheard: [Node.Id]),
+        new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])], Penalty: 2, Unheard: [Node.Id],
+            Memory: new MemoryReport(7, -8, 9, 10, [1, 2, 3, 4, 5]),
+            Slots: new SlotSummary(11, new SlotDefaults(new(1, 2, 3), SlotLimitsOrigin.Journal))),
         new NodeReportRequest(),
-        new AdminRequest(1, AdminOperation.Drain, Node.Id, 2),
+        new AdminRequest(1, AdminOperation.Drain, Node.Id, 2, new SetSlotLimits(3, 4, 5), new SharedConfig("{}")),
+        new RecordSlotEvents([new SlotEvent(1, 2, "feed", SlotEventKind.Lost, 3, 4, "idle-timeout")]),
         new AdminReply(1, "ERR no"),
         new HelloChallenge(1, 2, Guid.NewGuid()),
         new HelloProof(1, "00FF"),

@@ -56,7 +56,7 @@ public class DumpTests
                     continue;
                 }
 
-                Assert.Equal(("-ERR Bad data format", written), (reply, _keys.WrittenBytes));
+                Assert.Equal(("-ERR Bad data format", written), (reply.Split(':')[0], _keys.WrittenBytes));
                 rejected++;
             }
         }
@@ -101,6 +101,56 @@ public class DumpTests
         Assert.InRange(parts.Count, 3, 10);
         foreach (string part in parts) Assert.Equal("+OK", _keys.Run("RESTORE", "c", "0", part, part == parts[0] ? "REPLACE" : "APPEND"));
         Assert.Equal(_keys.Run(query.Replace("{0}", "k")), _keys.Run(query.Replace("{0}", "c")));
+
+        // DUMP.PART finds its place again from a cursor.
+        for (long cursor = 0, count = 0; cursor != 0 || count == 0; count++)
+        {
+            string part = TestKeys.Text(DumpWriter.WritePart(_keys.Keyspace, "k"u8, ref cursor, bytes: 1 + count % 300));
+            _keys.Keyspace.EndCommand();
+            Assert.Equal("+OK", _keys.Run("RESTORE", "d", "0", part, count == 0 ? "REPLACE" : "APPEND"));
+        }
+
+        Assert.Equal(_keys.Run(query.Replace("{0}", "k")), _keys.Run(query.Replace("{0}", "d")));
+    }
+
+    [Theory]
+    [InlineData("SET k v", 6)]
+    [InlineData("ZADD k 1 v", 8)]
+    [InlineData("XADD k 1 f v", 9)]
+    [InlineData("XGROUP CREATE k g 0 MKSTREAM", 10)]
+    public void A_payload_has_the_lowest_version_for_its_type_and_is_judged_by_its_type(string add, int version)
+    {
+        _keys.Run(add);
+        byte[] payload = DumpWriter.Write(_keys.Keyspace, "k"u8).ToArray();
+        _keys.Keyspace.EndCommand();
+        Assert.Equal(version, DumpFormat.VersionOf(payload));
+        Assert.Equal("+OK", RestoreAs(payload[0]));
+        Assert.Equal("-ERR Bad data format: type 99 of RDB version 15 is not supported", RestoreAs(99));
+
+        string RestoreAs(byte type)
+        {
+            var later = new ByteBuffer();
+            later.Assign([type, .. payload[1..^DumpFormat.FooterBytes]]);
+            DumpFormat.AppendFooter(keys: null, later, version: 15);
+            return _keys.Run("RESTORE-ASKING", "k", "0", TestKeys.Text(later.Span), "REPLACE");
+        }
+    }
+
+    [Theory, InlineData(1), InlineData(40), InlineData(3000)]
+    public void A_restored_table_finds_and_frees_every_field_and_refuses_a_repeated_one(int count)
+    {
+        string[] fields = [.. Enumerable.Range(0, count).Select(i => $"field{i}")];
+        Assert.Equal("-ERR Bad data format", Restore([.. fields, fields[0]]));
+        Assert.Equal("+OK", Restore(fields));
+        Assert.Equal(($":{count}", 0), (_keys.Run(["HDEL", "k", .. fields]), _keys.Count));
+
+        string Restore(string[] names)
+        {
+            var value = new ValueEncoder();
+            value.Begin(DumpType.Hash);
+            foreach (var (index, name) in names.Index()) value.Element(TestKeys.Bytes(name), new byte[index % 300]);
+            return _keys.Run("RESTORE", "k", "0", TestKeys.Text(value.EndPayload()));
+        }
     }
 
     private List<string> PartsOf(string key)

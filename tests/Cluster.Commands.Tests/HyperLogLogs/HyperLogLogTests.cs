@@ -28,7 +28,7 @@ public sealed class HyperLogLogTests
 
         Assert.Equal("+OK", _keys.Run("pfmerge merged part0 missing part1"));
         Assert.All(["all", "merged", "part0 part1"], keys => Assert.Equal($":{count}", _keys.Run($"pfcount {keys}")));
-        Assert.Equal((bytes, bytes), (_keys.Find("all"u8).Length, _keys.Find("merged"u8).Length));
+        Assert.Equal((bytes, bytes), (_keys.Keyspace.ReadString("all"u8).Length, _keys.Keyspace.ReadString("merged"u8).Length));
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public class GenericCommandTests
     [InlineData("RENAME l l", "+OK")]
     [InlineData("RENAMENX l l", ":0")]
     [InlineData("COPY l l", "-ERR source and destination objects are the same")]
-    [InlineData("COPY l m DB 1", "-ERR DB index is out of range")]
+    [InlineData("COPY l m DB 16", "-ERR DB index is out of range")]
     [InlineData("COPY l m DB", "-ERR syntax error")]
     [InlineData("MOVE l 0", "-ERR source and destination objects are the same")]
     [InlineData("SWAPDB 0 0", "+OK")]

@@ -62,7 +62,7 @@ public sealed class ScriptLimitTests
         const string script = "local t = {} for name in pairs(_G) do t[#t + 1] = name end table.sort(t) return {ok = table.concat(t, ' ')}";
         Assert.Equal(
             "+ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable ipairs load loadstring "
-            + "math next pairs pcall rawequal rawget rawset redis select setmetatable string struct table tonumber tostring "
+            + "math next os pairs pcall rawequal rawget rawset redis select server setmetatable string struct table tonumber tostring "
             + "type unpack xpcall",
             _keys.Run("EVAL", script, "0"));
     }

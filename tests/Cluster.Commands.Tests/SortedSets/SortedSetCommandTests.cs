@@ -111,6 +111,7 @@ public sealed class SortedSetCommandTests
 
         Assert.Equal(Bulks("ZRANGE large 0 -1 WITHSCORES"), Bulks("ZUNION 1 large WITHSCORES"));
         Assert.Equal($":{model.Count - 1}", _keys.Run("ZREMRANGEBYRANK large 1 -1"));
+        _keys.SweepTrash(int.MaxValue);
         Assert.Equal(stored + 1, _keys.Count);
     }
 

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Cluster.Node.CommandLine;
 using Xunit;
 
@@ -36,6 +38,19 @@ public sealed class BucketVerbTests : IDisposable
         Assert.Contains("lines 1 to 1 were imported", errors);
         Assert.Contains("line 3", errors);
         Assert.Equal("""{"count":1}""", await RunAsync(0, "count"));
+    }
+
+    [Fact]
+    public async Task An_import_whose_reply_is_lost_names_the_lines_in_doubt()
+    {
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        server.Start();
+        await File.WriteAllTextAsync(Bucket, "{}\n{} {}\n");
+        using var text = new StringWriter();
+        var import = ClusterProgram.RunAsync(["bucket", "import", $"cluster://{server.LocalEndpoint}/b", Bucket], text, text);
+        using (var connection = await server.AcceptSocketAsync()) await connection.ReceiveAsync(new byte[4096]);
+        Assert.Equal(1, await import);
+        Assert.Contains("lines 1 to 2 are in doubt: the bucket has gained either 0 or 3 documents", text.ToString());
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using Cluster.Buckets;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Tests.PageLogs;
 using Cluster.Node.Tests.Resp;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using MongoDB.Bson;
 using Xunit;
@@ -92,17 +93,49 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_copy_and_one_from_another_history_are_rebuilt()
+    public async Task Damage_in_any_page_of_a_copy_reaches_neither_a_reader_nor_the_log()
+    {
+        await using (var a = Node("a")) await InsertAsync(a, 0, bytes: 9000);
+        for (int page = 0; page < 6; page++)
+        {
+            string expected = string.Join(' ', Enumerable.Range(0, page + 2));
+            Damage(page);
+            await using (var a = Node("a")) await InsertAsync(a, page + 1);
+            await using (var b = Node("b")) Assert.Equal(expected, await IdsAsync(b));
+            Damage(page, offset: 200);
+            await using (var a = Node("a")) Assert.Equal(expected, await IdsAsync(a));
+        }
+    }
+
+    [Fact]
+    public async Task Damage_that_only_a_snapshot_reads_is_mended_too()
+    {
+        await using (var before = Node("a")) await InsertAsync(before, 1, bytes: 9000);
+        Damage(page: 5);
+        await using ClusterBucket a = Node("a"), empty = Node("b");
+        await InsertAsync(a, 2, bytes: 2 << 20);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var patience = new CancellationTokenSource(Patience);
+        while (a.Problem is null) await timer.WaitForNextTickAsync(patience.Token);
+        await InsertAsync(a, 3);
+        while ((await HeadAsync()).Levels[BucketLog.TransactionLevel].Start < 2) await timer.WaitForNextTickAsync(patience.Token);
+        Assert.Equal((null, "1 2 3"), (a.Problem, await IdsAsync(empty)));
+    }
+
+    [Theory]
+    [InlineData("If-Match")]
+    [InlineData("If-None-Match")]
+    public void A_conditional_write_is_refused(string header)
+    {
+        var context = new DefaultHttpContext { Request = { Method = "PUT", Path = "/api/buckets/b/documents/1" } };
+        context.Request.Headers[header] = "*";
+        Assert.Contains(header, Assert.Throws<BadHttpRequestException>(() => new BucketRequest(context, "replace")).Message);
+    }
+
+    [Fact]
+    public async Task A_copy_from_another_history_is_rebuilt()
     {
         await using (var a = Node("a")) await InsertAsync(a, 1);
-        using (var file = File.OpenHandle(Path.Combine(_folder.Path, "a", "0.bucket"), access: FileAccess.Write))
-            RandomAccess.Write(file, [1], 10_000);
-        await using (var a = Node("a"))
-        {
-            await Assert.ThrowsAsync<BucketException>(() => IdsAsync(a));
-            Assert.Equal("1", await IdsAsync(a));
-        }
-
         _log = new PageLog(_keys, "bucket/other");
         await using (var b = Node("b")) await InsertAsync(b, 2);
         await using (var a = Node("a")) Assert.Equal("2", await IdsAsync(a));
@@ -154,6 +187,14 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         {
             SnapshotAfterBytes = 1 << 20,
         });
+
+    private void Damage(int page, int offset = 100)
+    {
+        string path = Path.Combine(_folder.Path, "a", "0.bucket");
+        byte[] bytes = File.ReadAllBytes(path);
+        bytes[64 + 8192 * page + offset] ^= 1;
+        File.WriteAllBytes(path, bytes);
+    }
 
     private void FailWrite(int number, bool arrives) => _keys.OnWrite = async send =>
     {

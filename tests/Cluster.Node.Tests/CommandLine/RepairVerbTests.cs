@@ -48,14 +48,14 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         Assert.Equal(0, code);
         Assert.Contains("kept up to LSN ", text);
         Assert.Contains(" to 3000\n", text);
-        Assert.Contains("cannot vote", text);
+        Assert.Contains("serves what is left", text);
         Assert.True(
             File.Exists(Path.Combine(Directory.GetDirectories(_folder.Path, "shard-0003.damaged-*").Single(), Path.GetFileName(first))));
         (code, text) = await Run("verify", "--data", _folder.Path, "--shard", "3");
         Assert.Equal(0, code);
-        Assert.Contains("cannot vote", text);
-        Assert.Contains("can vote immediately", (await Run("repair", "--data", _folder.Path, "--shard", "3", "--accept-loss")).Output);
-        Assert.DoesNotContain("cannot vote", (await Run("verify", "--data", _folder.Path)).Output);
+        Assert.Contains("votes only if it is the only copy", text);
+        Assert.Contains("serves what is left", (await Run("repair", "--data", _folder.Path, "--shard", "3", "--accept-loss")).Output);
+        Assert.DoesNotContain("may lack", (await Run("verify", "--data", _folder.Path)).Output);
     }
 
     [Theory]
@@ -91,7 +91,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
         Node().Save(3, new ShardReplicaState(new Term(5), null, -2), saved.SetResult);
         Assert.Null(await saved.Task);
         string[] repair = ["repair", "--data", _folder.Path, "--shard", "3"];
-        Assert.Contains("or you use --accept-loss", (await Run(repair)).Output);
+        Assert.Contains("may lack acknowledged records", (await Run(repair)).Output);
         Assert.Equal(-2, Node().Find(3)!.Value.Incarnation);
         Assert.Equal(code, await ClusterProgram.RunAsync([.. repair, "--accept-loss"], TextWriter.Null, TextWriter.Null));
         Assert.Equal(new ShardReplicaState(new Term(5), null, incarnation), Node().Find(3));

@@ -25,7 +25,18 @@ public sealed class StatusVerbTests : IDisposable
         Assert.Matches($@"^node +status.*\nnode-1 +\w+ +{self.Resp} .*\n$", await RunAsync(0, "nodes", "--http", self.Http));
         using var json = JsonDocument.Parse(await RunAsync(1, "status", "--json", "--http", $"http://{self.Http}/"));
         Assert.Equal(3, json.RootElement.GetProperty("shards").GetArrayLength());
-        Assert.Contains("--http takes the HTTP address", await RunAsync(2, "status", "--http", self.Resp));
+        Assert.Contains("ALARM", await RunAsync(1, "status", "--http", self.Resp));
+    }
+
+    [Fact]
+    public async Task Either_port_serves_every_verb()
+    {
+        await using var node = await StartAsync();
+        var self = await node.Ready.WaitAsync(TimeSpan.FromSeconds(60));
+        foreach (string address in new[] { self.Resp, self.Http, $"http://{self.Http}/" })
+            foreach (string verb in new[] { "nodes", "placement", "slot create f", "slot drop f" })
+                await RunAsync(0, [.. verb.Split(' '), "--at", address]);
+        Assert.Contains("\"created\":true", await RunAsync(0, "bucket", "index", $"cluster://{self.Resp}/b", "n"));
     }
 
     [Fact]

@@ -37,14 +37,17 @@ public class HoconTests
     [InlineData("a = \"C:\\data\"", "backslash")]
     [InlineData("akka.\"\\\"\" = 1", "contain a quote")]
     [InlineData("a += 1", "'+='")]
-    [InlineData("a = ${?HOME}", "environment")]
-    [InlineData("a = ${HOME}", "environment")]
+    [InlineData("a = ${CLUSTER_NEVER_SET}", "environment")]
     [InlineData("a = ${a}", "itself")]
     [InlineData("a { b = ${a} }", "itself")]
     [InlineData("a = {} {}", "joined")]
     [InlineData("a = [1] x", "joined")]
-    [InlineData("include \"other\"", "--config")]
-    [InlineData("include file(\"other\")", "--config")]
+    [InlineData("include required(\"other\")", "cannot be read")]
+    [InlineData("include \".\"", "cannot be read")]
+    [InlineData("include other.conf", "expected include")]
+    [InlineData("include classpath(\"other\")", "expected include")]
+    [InlineData("include file(\"other\"", "expected include")]
+    [InlineData("include \"conf.d/*.conf\"", "pattern")]
     public void A_mistake_is_refused_with_file_and_line(string mistake, string cause)
     {
         using var folder = new TemporaryFolder();
@@ -94,6 +97,7 @@ public class HoconTests
     public void Random_tokens_are_parsed_or_refused_with_a_line()
     {
         string[] tokens = ["a", "b=", "a.", "=", "{", "}", "[", "]", ",", "\n", " ", "\"", "\"\"\"", "\\", "\\u", "${", "${b}", "#", "\0"];
+        tokens = [.. tokens, "${?b}", "${?a.b}", "include "];
         var random = new Random(1);
         for (int i = 0; i < 5000; i++)
         {
@@ -101,6 +105,55 @@ public class HoconTests
             var error = Record.Exception(() => Show(HoconParser.Parse(text).Root));
             Assert.True(error is null || (error is FormatException && error.Message.StartsWith("line ")), $"{text}: {error}");
         }
+    }
+
+    [Theory]
+    [InlineData("a = 1\na = ${?SET}\nb = /${SET}/", "{a=x#\"${y},b=/x#\"${y}/}")]
+    [InlineData("a = 1\na = ${?UNSET} # comment\nb = ${a}", "{a=1,b=1}")]
+    [InlineData("a.b = 1\na = { b = ${?UNSET}, b = ${?UNSET} }", "{a={b=1}}")]
+    [InlineData("c = ${?a.b}\na.b = ${?UNSET}${?UNSET}", "{}")]
+    [InlineData("a = [1, ${?UNSET}] ${?UNSET}\nb = x${?UNSET}y", "{a=[1],b=xy}")]
+    [InlineData("SET = 1\na = ${SET}\ninclude = 2", "{SET=1,a=1,include=2}")]
+    public void A_variable_is_plain_text_and_an_unset_one_leaves_the_earlier_value(string hocon, string expected) =>
+        Assert.Equal(expected, Show(HoconParser.Parse(hocon, variable: name => name == "SET" ? "x#\"${y}" : null).Root));
+
+    [Theory]
+    [InlineData("password = ${A}", "")]
+    [InlineData("secret = x\nsecret = ${?A}", " \n")]
+    [InlineData("secret-file = ${A}", "")]
+    [InlineData("resp.acl-file = ${A}", "")]
+    [InlineData("tls.certificate = ${A}", "")]
+    public void An_empty_variable_does_not_disable_authentication(string hocon, string value) =>
+        Assert.Contains("is empty", Assert.Throws<FormatException>(() => HoconParser.Parse(hocon, variable: _ => value)).Message);
+
+    [Fact]
+    public void Included_files_count_in_their_place_and_a_missing_one_is_a_warning()
+    {
+        using var folder = new TemporaryFolder();
+        Directory.CreateDirectory(Path.Combine(folder.Path, "parts"));
+        folder.File("parts/common.conf", "\ufeffcluster { shards = 5, replicas = 5, include required(file(\"names\")) }\r\n");
+        folder.File("parts/names.conf", "{ region = east, node-name = ${region}-${cluster.replicas} }");
+        var loaded = SettingsLoader.Load([folder.File("a.conf", """
+            cluster.shards = 2
+            include "parts/common.conf"
+            include "absent.conf"
+            cluster.replicas = 1
+            cluster.resp.port = ${?CLUSTER_NEVER_SET}
+            akka.loglevel = ${?CLUSTER_NEVER_SET}
+            """)], [], null);
+        Assert.Equal((5, "east-1", 7379), (loaded.Settings.Shards, loaded.Settings.NodeName, loaded.Settings.Resp.Port));
+        Assert.Contains($"line 3: {folder.Path}/absent.conf is not included", Assert.Single(loaded.Warnings));
+    }
+
+    [Theory]
+    [InlineData("cluster.shards = many")]
+    [InlineData("cluster {")]
+    [InlineData("include \"b.conf\"")]
+    public void A_mistake_in_an_included_file_names_that_file(string mistake)
+    {
+        using var folder = new TemporaryFolder();
+        string inner = folder.File("b.conf", $"\n{mistake}"), outer = folder.File("a.conf", "include \"b.conf\"");
+        Assert.Contains($"line 2 of {inner}", Assert.Throws<SettingsException>(() => SettingsLoader.Load([outer], [], null)).Message);
     }
 
     private static string Show(HoconValue value) =>

@@ -16,6 +16,11 @@ public class ReferenceConfTests
     }
 
     [Fact]
+    public void A_retired_key_is_accepted_with_a_warning() => Assert.Contains(
+        "cluster.loop-affinity no longer has an effect",
+        Assert.Single(SettingsLoader.Load([], ["cluster.loop-affinity=off"], null).Warnings));
+
+    [Fact]
     public void Every_setting_has_a_key()
     {
         // Settings that are read from keys of another name.
@@ -35,7 +40,11 @@ public class ReferenceConfTests
             ["SlotLimits"] = "slots.max-bytes"
         };
         renamed["HttpAllowedHosts"] = "http.allowed-hosts";
+        renamed["HttpRequireCredentials"] = "http.require-credentials";
+        renamed["HttpRequireTls"] = "http.require-tls";
         renamed["Notifications"] = "resp.notify-keyspace-events";
+        renamed["ScrubBytesPerSecond"] = "scrub.bytes-per-second";
+        renamed["ScrubInterval"] = "scrub.interval";
         renamed["NamesShards"] = "shards";
         renamed["AclFile"] = "resp.acl-file";
         renamed["Sqlite"] = "sqlite.databases";

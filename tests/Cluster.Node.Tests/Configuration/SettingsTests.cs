@@ -9,6 +9,7 @@ namespace Cluster.Node.Tests.Configuration;
 public class SettingsTests
 {
     [Fact]
+    [Trait("Guarantee", "G1")]
     public void Without_any_file_a_node_has_the_values_of_the_reference()
     {
         var settings = Load().Settings;
@@ -176,7 +177,7 @@ public class SettingsTests
                 [Repository.Path("hocon", "three-nodes-tls", $"node-{i}.conf")],
                 ["cluster.secret-file=", "cluster.secret=0123456789abcdef"], null);
             Assert.Empty(encrypted.Warnings);
-            Assert.True(encrypted.Settings.EnableSsl);
+            Assert.True(encrypted.Settings is { EnableSsl: true, HttpRequireTls: true, HttpRequireCredentials: true });
             Assert.Equal((loaded.Settings.NodeName, loaded.Settings.Remoting), (encrypted.Settings.NodeName, encrypted.Settings.Remoting));
         }
     }

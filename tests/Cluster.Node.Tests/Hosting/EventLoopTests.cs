@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -51,36 +50,6 @@ public sealed class EventLoopTests : IDisposable
             _loop.PostTurn(new Work(() => second.SetResult(WorkLoop.Current)));
         }));
         Assert.Equal([_loop, null], await Task.WhenAll(first.Task, second.Task).WaitAsync(Patience));
-    }
-
-    [Fact]
-    public async Task A_turn_that_overflows_does_not_wait_for_another_that_did()
-    {
-        var (first, second) = (NewResult<string?>(), NewResult<bool>());
-        _loop.Post(new Work(() =>
-        {
-            _loop.PostTurn(new Work(() => Spin(milliseconds: 2)));
-            _loop.PostTurn(new Work(() => first.SetResult(second.Task.Wait(Patience) ? Thread.CurrentThread.Name : null)));
-            _loop.PostTurn(new Work(() => second.SetResult(Thread.CurrentThread.IsThreadPoolThread)));
-        }));
-        Assert.Equal(OverflowThread.ThreadName, await first.Task.WaitAsync(Patience));
-        Assert.True(await second.Task);
-    }
-
-    [Fact]
-    public async Task An_overflow_thread_repeats_only_its_own_turn_and_once_for_each_acceptance()
-    {
-        var (accepted, done) = (new List<bool>(), NewResult<bool>());
-        Work? turn = null;
-        turn = new Work(() =>
-        {
-            if (accepted.Count > 0) done.SetResult(true);
-            else accepted.AddRange(new[] { new Work(() => { }), turn!, turn! }.Select(OverflowThread.TryRepeat));
-        });
-        Assert.True(new OverflowThread().TryRun(turn));
-        Assert.False(OverflowThread.TryRepeat(turn));
-        await done.Task.WaitAsync(Patience);
-        Assert.Equal([false, true, false], accepted);
     }
 
     [Fact]
@@ -141,15 +110,27 @@ public sealed class EventLoopTests : IDisposable
     }
 
     [Fact]
-    public async Task The_timer_of_the_shards_frees_a_stuck_loop_of_the_process()
+    public void A_thread_that_waits_for_a_core_is_not_stuck_however_long_it_waits()
     {
-        using var ticker = new ShardTicker(TimeProvider.System, TimeSpan.FromMilliseconds(10));
+        var watch = new StallWatch();
+        Assert.All(Enumerable.Range(0, 1000), look => Assert.False(watch.IsStuck(piece: 1, (IsBlocked: look % 2 == 0, 500 + look / 500))));
+        Assert.False(watch.IsStuck(piece: 2, (IsBlocked: false, 900)));
+        Assert.True(watch.IsStuck(piece: 2, (IsBlocked: false, 903)));
+        Assert.False(StallWatch.Look(StallWatch.FileOfThisThread()).IsBlocked);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_loop_of_the_process_is_freed_from_work_that_blocks_or_computes(bool computes)
+    {
         using var passed = new ManualResetEventSlim();
         using var lease = EventLoops.Acquire();
         var loop = EventLoops.Next();
         Assert.True(await OnAsync(loop, () =>
         {
             loop.Post(new Work(passed.Set));
+            for (int left = 60_000; computes && !passed.IsSet && left > 0; left--) Spin(milliseconds: 1);
             return passed.Wait(Patience);
         }));
     }

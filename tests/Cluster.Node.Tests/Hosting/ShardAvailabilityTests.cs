@@ -8,11 +8,14 @@ namespace Cluster.Node.Tests.Hosting;
 
 public sealed class ShardAvailabilityTests
 {
+    private static readonly NodeEntry Self = new(Guid.NewGuid(), "self", "akka.tcp://c@h:2", "", "", "");
+
     private readonly NodeEntry _leader = new(Guid.NewGuid(), "leader", "akka.tcp://c@h:1", "", "", "");
     private readonly ShardDirectory _directory = new(1);
     private readonly NodeContext _node = new()
     {
-        Contact = null!, BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = null!, Membership = null!,
+        Contact = new() { Self = Self, DataFolder = "", ProcessId = 1, StartedAt = 1, Seeds = [], Expect = 1, Shards = 1, Replicas = 3 },
+        BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = null!, Membership = null!,
     };
 
     [Theory]
@@ -42,6 +45,33 @@ public sealed class ShardAvailabilityTests
         (cell.HasLocalReplica, cell.State, cell.Leadership) = (true, ShardState.Replicating, new(1, _leader.Id));
         _node.Links.Of(_leader.Id).Connected = isLinked;
         Assert.Equal(problem, new ShardAvailability(_node, _directory).Problem());
+    }
+
+    [Fact]
+    public void A_node_serves_once_it_has_caught_up_and_then_despite_trouble_of_the_whole_cluster()
+    {
+        var availability = new ShardAvailability(_node, _directory);
+        var content = TopologyContent.Initial(Guid.NewGuid(), 1, 2, [_leader, Self]);
+        _node.Topology = new TopologySnapshot(1, content, []) { Levels = [FeatureRange.Unsaid, FeatureRange.Unsaid] };
+        Show(ShardId.Meta, ShardState.Replicating);
+        Show(0, ShardState.CatchingUp);
+        Assert.Equal("the replica on this node is catching up (shard 0)", availability.OwnProblem());
+        Show(0, ShardState.Replicating);
+        Assert.Null(availability.OwnProblem());
+
+        Show(0, ShardState.CatchingUp);
+        (_directory[0].IsDiskFull, _directory[0].WritesStopped, _directory[0].Leadership) = (true, true, ShardLeadership.Unknown);
+        Assert.Null(availability.OwnProblem());
+        Assert.NotNull(availability.ReplicationProblem());
+        _node.Topology = _node.Topology with { Levels = [null, null] };
+        Assert.Equal("this node reaches no leader and no majority of the nodes", availability.OwnProblem());
+
+        void Show(int shard, ShardState state)
+        {
+            var cell = _directory[shard];
+            (cell.HasLocalReplica, cell.State, cell.Leadership) = (true, state, new(1, _leader.Id));
+            cell.SetReplicas([new ReplicaStatus(Self.Id, ShardRole.Follower, state, 0, 0)]);
+        }
     }
 
     [Fact]

@@ -18,8 +18,8 @@ public class BrowserGuardTests
 
     private static readonly string[] Routes =
     [
-        "POST /api/slots/s", "PUT /api/slots/s", "DELETE /api/slots/s", "OPTIONS /api/slots/s", "POST " + ArchiveGatherer.SnapshotPath,
-        "GET /api/changes/s?shard=0", "GET /api/topology", "GET /replication", "GET /metrics", "GET " + RestoreEndpoint.VerifyPath,
+        "POST /api/slots/s", "PUT /api/slots/s", "DELETE /api/slots/s", "OPTIONS /api/slots/s", "POST /api/archive/snapshot",
+        "GET /api/changes/s?shard=0", "GET /api/topology", "GET /replication", "GET /metrics", "GET /api/archive/verify",
     ];
 
     [Theory]
@@ -79,7 +79,8 @@ public class BrowserGuardTests
             ["cluster.resp.port=0", "cluster.http.port=0", $"cluster.secret={Secret}", "cluster.http.allowed-hosts=[\"listed.example\"]"];
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
-        return Listeners.StartAsync(settings, services, new NodeHealth(), NullLoggerFactory.Instance);
+        var peers = new PeerClient(settings.Secret);
+        return Listeners.StartAsync(settings, services, new NodeApi(services, new NodeHealth(), peers), peers, NullLoggerFactory.Instance);
     }
 
     private static async Task<string> StatusAsync(Listeners listeners, string route, string headers)

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
+using Cluster.Actors.Topology;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
@@ -21,7 +22,10 @@ namespace Cluster.Node.Tests.Http;
 
 public class ListenersTests
 {
+    private static readonly string[] FreePorts = ["cluster.resp.port=0", "cluster.http.port=0"];
+
     private readonly NodeHealth _health = new();
+    private readonly PeerClient _peers = new(new SharedSecrets(""));
     private readonly RespServices _services =
         new(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
 
@@ -83,13 +87,32 @@ public class ListenersTests
     }
 
     [Fact]
+    public async Task A_port_that_stops_accepting_keeps_its_clients_until_the_end()
+    {
+        using TcpClient early = new(), late = new();
+        var listeners = await StartAsync("cluster.resp.port=0", "cluster.http.port=0");
+        await early.ConnectAsync(IPAddress.Loopback, listeners.RespPort);
+        using var reader = new StreamReader(early.GetStream());
+        await PingAsync();
+        listeners.StopAcceptingClients();
+        await Assert.ThrowsAsync<SocketException>(() => late.ConnectAsync(IPAddress.Loopback, listeners.RespPort));
+        await PingAsync();
+        await listeners.DisposeAsync();
+        Assert.Null(await reader.ReadLineAsync());
+
+        async Task PingAsync()
+        {
+            await early.GetStream().WriteAsync("PING\r\n"u8.ToArray());
+            Assert.StartsWith("-LOADING", await reader.ReadLineAsync());
+        }
+    }
+
+    [Fact]
     public async Task Commands_are_rejected_until_the_client_authenticates()
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
             new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["next", "former"]).Hashes) };
-        await using var listeners = await Listeners.StartAsync(
-            SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
-            NullLoggerFactory.Instance);
+        await using var listeners = await StartAsync(services, SettingsLoader.Load([], FreePorts, null).Settings);
         (string Command, string Reply)[] talk =
         [
             ("PING", "-NOAUTH "), ("GET key", "-NOAUTH "), ("MULTI", "-NOAUTH "), ("HELLO 2", "-NOAUTH HELLO"),
@@ -114,9 +137,7 @@ public class ListenersTests
     {
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
             new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["secret"]).Hashes) };
-        await using var listeners = await Listeners.StartAsync(
-            SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings, services, _health,
-            NullLoggerFactory.Instance);
+        await using var listeners = await StartAsync(services, SettingsLoader.Load([], FreePorts, null).Settings);
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, listeners.RespPort);
         using var reader = new StreamReader(socket.GetStream(), Encoding.ASCII);
@@ -139,8 +160,7 @@ public class ListenersTests
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         var log = new LogSignals();
         using var certificate = new NodeCertificate(settings.Tls, log);
-        _health.Certificate = certificate;
-        await using var listeners = await Listeners.StartAsync(settings, _services, _health, NullLoggerFactory.Instance);
+        await using var listeners = await StartAsync(_services, settings, certificate);
         Assert.Equal(first, await ShownAsync());
         var second = Issue(file);
         await log.Informed.WaitAsync(TimeSpan.FromSeconds(60));
@@ -148,7 +168,7 @@ public class ListenersTests
 
         // The command line uses TLS too, and rejects an untrusted certificate.
         var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() =>
-            NodeClient.ConnectAsync($"tls://127.0.0.1:{listeners.RespPort}", CancellationToken.None));
+            AdminClient.OpenRespAsync($"tls://127.0.0.1:{listeners.RespPort}", "--at", CancellationToken.None));
         Assert.Contains("SSL_CERT_FILE", refusal.Message, StringComparison.Ordinal);
 
         async Task<string> ShownAsync()
@@ -176,8 +196,8 @@ public class ListenersTests
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         using var certificate = new NodeCertificate(settings.Tls, NullLogger.Instance);
         var trusting = new RemotingTls(() => certificate.Chain) { Roots = [certificate.Current] };
-        _health.PeerTls = hasTls ? trusting : null;
-        await using var listeners = await Listeners.StartAsync(settings, _services, _health, NullLoggerFactory.Instance);
+        _peers.Tls = hasTls ? trusting : null;
+        await using var listeners = await StartAsync(_services, settings);
         Assert.Equal("live\n", await ProbeAsync(null));
         if (hasTls) Assert.Equal("live\n", await ProbeAsync(trusting));
         var failing = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [] } : trusting;
@@ -186,9 +206,26 @@ public class ListenersTests
 
         async Task<string> ProbeAsync(RemotingTls? tls)
         {
-            using var http = new NodeHttp(settings.Secret, TimeSpan.FromMinutes(2), tls);
-            return await http.Client.GetStringAsync($"http://127.0.0.1:{listeners.HttpPort}/health/live");
+            using var http = new PeerClient(settings.Secret) { Tls = tls }.CreateClient(TimeSpan.FromMinutes(2));
+            return await http.GetStringAsync($"http://127.0.0.1:{listeners.HttpPort}/health/live");
         }
+    }
+
+    [Fact]
+    public async Task A_peer_is_asked_over_its_link_and_at_its_HTTP_port_only_if_it_is_older()
+    {
+        var settings = SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings;
+        await using var listeners = await StartAsync(_services, settings);
+        var node = new NodeView(Guid.NewGuid(), "b", "", "", $"127.0.0.1:{listeners.HttpPort}", "", NodeStatus.Up);
+        var peers = new PeerClient(settings.Secret);
+        using var client = peers.CreateClient(TimeSpan.FromMinutes(2));
+        var near = peers.Links.Of(node.Id).Requests;
+        using (new PieceWire(near, _peers.Links.Of(Guid.NewGuid()).Requests)) Assert.Equal("live\n", await AskAsync());
+        Assert.True(BucketPeers.WasNotSent(await Assert.ThrowsAsync<HttpRequestException>(AskAsync)));
+        near.IsOlder = true;
+        Assert.Equal("live\n", await AskAsync());
+
+        Task<string> AskAsync() => client.GetStringAsync(peers.UrlOf(node, "/health/live"));
     }
 
     private static string Issue(string file)
@@ -257,5 +294,8 @@ public class ListenersTests
     }
 
     private Task<Listeners> StartAsync(params string[] definitions) =>
-        Listeners.StartAsync(SettingsLoader.Load([], definitions, null).Settings, _services, _health, NullLoggerFactory.Instance);
+        StartAsync(_services, SettingsLoader.Load([], definitions, null).Settings);
+
+    private Task<Listeners> StartAsync(RespServices resp, ClusterSettings settings, NodeCertificate? certificate = null) =>
+        Listeners.StartAsync(settings, resp, new NodeApi(resp, _health, _peers), _peers, NullLoggerFactory.Instance, certificate);
 }

@@ -37,6 +37,18 @@ public sealed class MetricsTests
         Assert.Equal(sample, samples.SingleOrDefault(line => line.Contains("_writes_total", StringComparison.Ordinal) && line[^1] != '0'));
     }
 
+    [Fact]
+    public async Task Counts_by_command_survive_a_reset_of_the_statistics()
+    {
+        await using var client = new RespClient(new FakeShards());
+        await client.SendAsync("SET a 1\r\nSET a 2\r\nGET\r\nCONFIG RESETSTAT\r\n");
+        for (int i = 0; i < 4; i++) await client.ReplyAsync();
+
+        string[] samples = Samples(to => NodeMetrics.Write(to, client.Services, new NodeHealth()));
+        Assert.Contains("cluster_command_calls_total{command=\"set\"} 2", samples);
+        Assert.Contains("cluster_command_rejected_total{command=\"get\"} 1", samples);
+    }
+
     private static string[] Samples(Action<PrometheusWriter> write)
     {
         var bytes = new ArrayBufferWriter<byte>();

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
 using Cluster.Actors.Shards;
@@ -34,12 +33,9 @@ public class TopologyGathererTests
     public void A_document_that_was_written_is_read_back()
     {
         var view = View(new ShardView(0, 7, null, 5, [Replica(One, ShardState.CatchingUp, 5), Replica(Two, ShardState.Fenced, 0)]));
-        var bytes = new ArrayBufferWriter<byte>();
-        TopologyJson.Write(view, bytes);
-        using var json = JsonDocument.Parse(bytes.WrittenMemory);
-        var again = new ArrayBufferWriter<byte>();
-        TopologyJson.Write(TopologyJson.Read(json.RootElement), again);
-        Assert.Equal(bytes.WrittenSpan.ToArray(), again.WrittenSpan.ToArray());
+        Assert.Equal(Write(view), Write(ApiJson.Read<TopologyDocument>(Write(view)).ToView()));
+
+        static byte[] Write(TopologyView view) => JsonSerializer.SerializeToUtf8Bytes(TopologyDocument.Of(view), ApiJson.Compact);
     }
 
     private static TopologyView View(params ImmutableArray<ShardView> shards) =>

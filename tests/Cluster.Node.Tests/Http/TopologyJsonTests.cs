@@ -1,5 +1,4 @@
-using System.Buffers;
-using System.Text;
+using System.Text.Json;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Node.Http;
@@ -35,9 +34,6 @@ public class TopologyJsonTests
                 [new NodePlacement(one, NodeDuty.Draining, 0, 5, 2), new NodePlacement(two, NodeDuty.Serving, 1_700_000_000_000_000, 4, 0)],
                 3, 1),
         };
-        var json = new ArrayBufferWriter<byte>();
-
-        TopologyJson.Write(topology, json);
 
         Assert.Equal(
             """
@@ -56,6 +52,6 @@ public class TopologyJsonTests
             {"node":"node-2","duty":"serving","silentSinceMicros":1700000000000000,"replicas":4,"leaders":0}
             ]}}
             """.ReplaceLineEndings(""),
-            Encoding.UTF8.GetString(json.WrittenSpan));
+            JsonSerializer.Serialize(TopologyDocument.Of(topology), ApiJson.Compact));
     }
 }

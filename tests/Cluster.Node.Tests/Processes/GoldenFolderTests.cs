@@ -75,7 +75,7 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal("NEW", await client.CallAsync("GET order"));
     }
 
-    [Theory, InlineData("collection-v1"), InlineData("collection-v2")]
+    [Theory, InlineData("collection-v1"), InlineData("collection-v2"), InlineData("collection-v3"), InlineData("collection-fields-v1")]
     public async Task Collections_scripts_and_functions_read_as_they_were_written(string fixture)
     {
         using var node = NodeProcess.StartNode(Extract(fixture, "node"));

@@ -57,6 +57,8 @@ internal sealed partial class NodeProcess : IDisposable
         return new NodeProcess(Process.Start(start)!);
     }
 
+    public static NodeProcess StartStandalone(string folder) => Start(["node", "--standalone", "--data", folder, .. FreePorts]);
+
     public static NodeProcess StartNode(string folder, params string[] definitions) =>
         Start(["node", "--data", folder, .. FreePorts, .. definitions.SelectMany(definition => new[] { "-D", definition })]);
 

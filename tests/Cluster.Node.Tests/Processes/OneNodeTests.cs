@@ -68,6 +68,7 @@ public class OneNodeTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G9")]
     public async Task A_second_node_on_the_same_folder_refuses_with_one_line()
     {
         using var folder = new TemporaryFolder();

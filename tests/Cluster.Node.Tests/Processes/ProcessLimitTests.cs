@@ -71,7 +71,9 @@ public class ProcessLimitTests
 
         using var node = NodeProcess.StartSmallNode(folder.Path, heapBytes: 96 << 20);
         using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
-        Assert.StartsWith("-TRYAGAIN the node has no memory", await client.CallAsync("MGET" + string.Concat(Enumerable.Repeat(" k", 17))));
+        Assert.Equal("+OK", await client.CallAsync("MULTI"));
+        Assert.Equal("+QUEUED", await client.CallAsync("MGET" + string.Concat(Enumerable.Repeat(" k", 17))));
+        Assert.StartsWith("-OOM ", await client.CallAsync("EXEC"));
         Assert.Equal(":4000000", await client.CallAsync("STRLEN k"));
     }
 
@@ -97,7 +99,7 @@ public class ProcessLimitTests
         string? line;
         do line = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30));
         while (line!.Contains("upTo", StringComparison.Ordinal));
-        Assert.EndsWith("\\u0000x\"}", line);
+        Assert.EndsWith("\\u0000x\",\"db\":0}", line);
         Assert.Matches("cluster_clients_evicted_total [1-3]", await http.GetStringAsync("/metrics"));
     }
 }

@@ -8,6 +8,32 @@ namespace Cluster.Node.Tests.Processes;
 public class SlotProcessTests
 {
     [Fact]
+    public async Task A_standalone_node_swaps_database_0_and_its_feeds_say_so()
+    {
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.StartStandalone(folder.Path);
+        var ready = await node.ReadyAsync();
+        await RunAsync(ready.Http.ToString(), "slot", "create", "s");
+        using var client = await LineClient.ConnectAsync(ready.Resp);
+        foreach (string command in (string[])["SWAPDB 0 1", "SELECT 2", "SET k v"]) Assert.Equal("+OK", await client.CallAsync(command));
+
+        Assert.Contains("SWAPDB has replaced the keys of database 0", await FirstLineAsync(""));
+        Assert.EndsWith("""op":"swap","db":0,"otherDb":1}""", await FirstLineAsync("&db=all"));
+        Assert.EndsWith("""key":"k","value":"v","db":2}""", await FirstLineAsync("&db=2"));
+        Assert.Contains("from 0 to 15", await FirstLineAsync("&db=16"));
+
+        async Task<string?> FirstLineAsync(string query)
+        {
+            using var http = new HttpClient();
+            string url = $"http://{ready.Http}/api/changes/s?shard=0{query}";
+            using var reply = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
+            using var lines = new StreamReader(await reply.Content.ReadAsStreamAsync());
+            return await lines.ReadLineAsync();
+        }
+    }
+
+    [Fact]
+    [Trait("Guarantee", "G40")]
     public async Task Slots_their_limits_and_their_changes_survive_a_kill()
     {
         using var folder = new TemporaryFolder();
@@ -44,6 +70,7 @@ public class SlotProcessTests
         Assert.Contains("5000000000 bytes, 0 records, 60 s", (await RunAsync(address, "slot", "history")).Output, StringComparison.Ordinal);
         Assert.Contains(
             "cluster_slot_state{shard=\"0\",slot=\"changes\"} 0", await MetricsWithSlots(reader, address), StringComparison.Ordinal);
+        Assert.Equal((0, "shard 0: changes is dropped\n"), await RunAsync(address, "slot", "drop", "changes", "--shard", "0"));
         Assert.Equal((0, "shard 0: there is no changes"), Start(await RunAsync(address, "slot", "drop", "changes"), 28));
         using var gone = await reader.GetAsync($"http://{address}/api/changes/changes?shard=0");
         Assert.Equal(System.Net.HttpStatusCode.Conflict, gone.StatusCode);

@@ -58,6 +58,18 @@ public class AccessControlTests
     }
 
     [Theory]
+    [InlineData("READWRITE")]
+    [InlineData("READONLY")]
+    public async Task A_denial_that_a_script_hides_is_logged_once(string mode)
+    {
+        await using var node = new OneNode();
+        var app = await node.ConnectAsAppAsync("+@all ~a");
+        await app.CallAsync(mode);
+        Assert.Equal(":1", await app.CallAsync("EVAL_RO", "redis.pcall('get', 'b') return 1", "0"));
+        Assert.Contains("count|:1|$6|reason|$3|key|$7|context|$3|lua|$6|object|$1|b|$8|username|$3|app|", await node.CallAsync("ACL LOG"));
+    }
+
+    [Theory]
     [InlineData("+nothing", "Unknown command or category")]
     [InlineData("+@nothing", "Unknown command or category")]
     [InlineData("+config|nothing", "Unknown command or category")]

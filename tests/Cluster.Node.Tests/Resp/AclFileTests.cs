@@ -33,7 +33,11 @@ public sealed class AclFileTests : IDisposable
     [Theory]
     [InlineData("user b on\nuser c +nothing", ":2: '+nothing': Unknown command or category name in ACL")]
     [InlineData("user b on\n\nuser b off", ":3: Duplicate user 'b' found")]
-    [InlineData("user b >two words", ":1: Syntax error")]
+    [InlineData("#\0 \0a\0", ":1: the file is neither UTF-8 nor UTF-16 with a byte order mark")]
+    [InlineData("user b >two words", ":1: rule 2: Syntax error")]
+    [InlineData("user b >p on alldogs", ":1: 'alldogs': Syntax error")]
+    [InlineData("user b on http:veiw", ":1: 'http:veiw': Syntax error")]
+    [InlineData("user b -config|sett", ":1: '-config|sett': Unknown command or category name in ACL")]
     [InlineData("b on", ":1: expected `user NAME RULE ...`")]
     [InlineData("", ": there is no user in it")]
     public void A_bad_file_is_named_with_its_line_and_leaves_the_users(string text, string problem)
@@ -46,9 +50,18 @@ public sealed class AclFileTests : IDisposable
     }
 
     [Fact]
+    public void Rules_on_commands_that_only_Redis_or_Valkey_have_load_and_are_kept()
+    {
+        const string Rules = "-cluster|reset +cluster|getkeysinslot -module|load +commandlog|get +vadd +json.get -@search";
+        File.WriteAllText(_file.Path, "user app on " + Rules);
+        Assert.Null(_file.Load());
+        Assert.EndsWith(Rules, _access.Find("app"u8)!.Rules.ToString());
+    }
+
+    [Fact]
     public void Saved_users_load_again_and_saving_is_not_taken_for_a_change()
     {
-        _access.Set("app", ["on", ">secret", "~a", "(+get ~b)"]);
+        _access.Set("app", ["on", ">secret", "~a", "(+get ~b)", "http:view", "bucket:B*"]);
         string[] saved = [.. _access.All.Select(user => user.ToString())];
         Assert.Null(_file.Save());
         Assert.DoesNotContain("secret", File.ReadAllText(_file.Path));

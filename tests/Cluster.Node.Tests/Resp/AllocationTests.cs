@@ -38,7 +38,8 @@ public class AllocationTests
             while (at < commands.Length)
             {
                 if (parser.Parse(commands.AsSpan(at)) != ParseStatus.Command) Assert.Fail("not a command");
-                router.Execute(new CommandArguments(commands.AsSpan(at), parser.Arguments));
+                var arguments = new CommandArguments(commands.AsSpan(at), parser.Arguments);
+                router.Execute(CommandTable.Find(arguments[0]), arguments);
                 at += parser.Consumed;
                 parser.Next();
             }

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Node.Resp;
 using Xunit;
+using static Cluster.Commands.CommandTraits;
 
 namespace Cluster.Node.Tests.Resp;
 
@@ -20,6 +21,9 @@ public class ArgumentFuzzTests
     /// <summary>Commands that close the connection.</summary>
     private static readonly string[] NotHere = ["quit"];
 
+    private static readonly string[] Codes =
+        ["ERR", "CROSSSLOT", "EXECABORT", "NOPROTO", "READONLY", "WRONGTYPE", "NOSCRIPT", "NOGROUP", "BUSYKEY"];
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -35,17 +39,27 @@ public class ArgumentFuzzTests
             string[] arguments = new string[random.Next(6)];
             for (int j = 0; j < arguments.Length; j++) arguments[j] = Argument(random, j);
             // In a transaction everything is QUEUED or an error, until one of these ends it.
-            string reply = await client.CallAsync([name, .. arguments]);
+            bool takesConnection = name == "monitor" || CommandTable.FindByFullName(name)!.HasAny(Subscribes | Blocking);
+            string reply = await (takesConnection ? CallApartAsync(live, [name, .. arguments]) : client.CallAsync([name, .. arguments]));
             Assert.Contains(reply[0], "+-:$*%_=");
+            if (name == "select") await client.CallAsync("SELECT", "0");
             if (reply[0] != '-') continue;
             string code = reply[1..reply.IndexOf(' ')];
-            Assert.True(code is "ERR" or "CROSSSLOT" or "EXECABORT" or "NOPROTO" or "READONLY" || (name, code) is ("auth", "WRONGPASS"),
+            Assert.True(Codes.Contains(code) || (name, code) is ("auth", "WRONGPASS"),
                 $"{name} {string.Join(' ', arguments)}: {reply}");
             Assert.True(reply.Length < 600, "an error repeats what it was given");
         }
 
         await using var other = live.Connect();
         for (int shard = 0; shard < 8; shard++) Assert.Equal("+OK", await other.CallAsync("SET", $"after{shard}", "1"));
+    }
+
+    /// <summary>For a command that may have several replies, or none. In a transaction it does not block.</summary>
+    private static async Task<string> CallApartAsync(LiveShards live, string[] command)
+    {
+        await using var client = live.Connect();
+        await client.CallAsync("MULTI");
+        return await client.CallAsync(command) is ['-', ..] refusal ? refusal : await client.CallAsync("EXEC");
     }
 
     private static string Argument(Random random, int position)

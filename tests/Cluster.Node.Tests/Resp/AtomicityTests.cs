@@ -30,6 +30,55 @@ public sealed class AtomicityTests : NodeClients
         Assert.Equal(":0", await Main.CallAsync(["TOUCH", .. keys]));
     }
 
+    [Theory]
+    [InlineData("SET", "GETDEL k")]
+    [InlineData("SET", "GETSET k new")]
+    [InlineData("RPUSH", "LPOP k")]
+    [Trait("Guarantee", "G38")]
+    public async Task A_retry_gets_the_large_value_that_its_first_attempt_has_removed(string store, string take)
+    {
+        string value = new('v', 5 << 20), session = (await RunAsync(Main, "CLUSTER SESSION NEW"))[0];
+        await Main.CallAsync(store, "k", value);
+        for (int attempt = 0; attempt < 2; attempt++) Assert.Equal(value, (await RunAsync(Main, $"CLUSTER SESSION {session} 1", take))[1]);
+    }
+
+    [Theory]
+    [InlineData("READWRITE", "MGET")]
+    [InlineData("READONLY", "MGET")]
+    [InlineData("READONLY", "EXISTS")]
+    [Trait("Guarantee", "G17")]
+    public async Task A_read_of_many_keys_never_sees_half_of_a_write(string mode, string command)
+    {
+        var reader = await ConnectAsync(mode);
+        var reading = Task.Run(async () =>
+        {
+            for (int i = 0; i < 40; i++)
+            {
+                await reader.SendAsync(RespClient.Encode([command, "first", .. Enumerable.Repeat("none", 10_000), "last"]));
+                string[] words = (await WordsAsync(reader))[0].Split(' ');
+                Assert.Contains((words[0], words[^1]), new[] { ("v", "v"), ("$-1", "$-1"), (":0", ":0"), (":2", ":2") });
+            }
+        });
+        for (int i = 0; !reading.IsCompleted; i++) await RunAsync(Main, i % 2 == 0 ? "MSET first v last v" : "DEL first last");
+        await reading;
+    }
+
+    [Theory]
+    [InlineData(200, "last", "old")]
+    [InlineData(700, "other", "old")]
+    [InlineData(700, "last", "-TRYAGAIN")]
+    [Trait("Guarantee", "G17")]
+    public async Task MGET_never_shows_a_write_that_is_made_while_its_reply_is_read(int values, string written, string expected)
+    {
+        await RunAsync(Main, "SETRANGE large 99999 x", "SET last old");
+        var reader = await ConnectAsync();
+        await reader.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("large", values), "last"]));
+        Assert.Equal($"*{values + 1}\r\n", await reader.TakeLineAsync());
+        await RunAsync(Main, $"SET {written} new");
+        for (int i = 0; i < values; i++) await reader.ReplyAsync();
+        Assert.StartsWith(expected, (await WordsAsync(reader))[0]);
+    }
+
     [Fact]
     public async Task DEL_of_more_keys_than_a_transaction_holds_deletes_them_all()
     {

@@ -1,3 +1,4 @@
+using Cluster.Node.Resp;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -81,6 +82,28 @@ public sealed class BlockingTests : NodeClients
         await Assert.ThrowsAsync<EndOfStreamException>(gone.ReplyAsync);
         Assert.Equal([":0", ":1"], await RunAsync(Main, "EXISTS after", "RPUSH k a"));
         Assert.Equal(["k a"], await WordsAsync(next));
+    }
+
+    [Fact]
+    public async Task A_client_that_disconnects_behind_a_long_pipeline_takes_no_element()
+    {
+        var gone = await BlockAsync("BLPOP k 0");
+        for (int i = 0; i < 40; i++) await gone.SendAsync(RespClient.Encode("SET", "after", new string('x', 100_000)));
+        gone.CloseOutput();
+        await gone.Ended;
+        Assert.Equal([":0", ":1", ":1"], await RunAsync(Main, "EXISTS after", "RPUSH k a", "LLEN k"));
+    }
+
+    [Fact]
+    public async Task A_blocked_client_that_sends_more_than_the_node_can_read_is_closed()
+    {
+        var budget = new MemoryBudget(new MemoryPlan(MemoryPlan.BytesMin, MemoryPlan.BytesMin));
+        var guard = Main.Services.Guard = new ClientGuard(ClientLimits.None, budget);
+        var client = await BlockAsync("BLPOP k 0");
+        await client.SendAsync(new string('\n', (int)budget.Plan.CommandBytesMax));
+        guard.Tick();
+        await client.Ended;
+        Assert.Equal([":1", ":1"], await RunAsync(Main, "RPUSH k a", "LLEN k"));
     }
 
     [Fact]

@@ -6,6 +6,7 @@ namespace Cluster.Node.Tests.Resp;
 public class ClientLimitTests
 {
     private readonly FakeShards _shards = new(1);
+    private readonly MemoryBudget _small = new(new MemoryPlan(MemoryPlan.BytesMin, MemoryPlan.BytesMin));
 
     [Fact]
     public async Task A_half_sent_command_times_out_and_an_idle_connection_stays()
@@ -19,6 +20,20 @@ public class ClientLimitTests
         await client.Ended;
         for (int i = 0; i < 10; i++) services.Guard.Tick();
         Assert.Equal("$-1", await idle.CallAsync("GET", "k"));
+    }
+
+    [Fact]
+    public async Task A_turn_ends_with_its_command_although_the_client_does_not_read()
+    {
+        var services = Services(ClientLimits.None, _small);
+        await using var client = new RespClient(services);
+        string large = RespClient.Encode("SET", "k", new string('x', 1 << 19));
+        await client.SendAsync(RespClient.Encode("ECHO", new string('x', 70_000)) + large[..^9]);
+        TickUntil(services, () => _small.LeasedBytes > 0 && services.Clients.All.Single().Connection!.HasUnreadOutput);
+        await client.SendAsync(large[^9..]);
+        TickUntil(services, () => _small.LeasedBytes == 0);
+        await client.ReplyAsync();
+        Assert.Equal("+OK", await client.ReplyAsync());
     }
 
     [Fact]
@@ -59,6 +74,31 @@ public class ClientLimitTests
         Assert.Contains("cluster.resp.max-memory", await large.ReplyAsync());
         await small.SendAsync("NG\r\n");
         Assert.Equal("+PONG", await small.ReplyAsync());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50)]
+    public async Task A_burst_of_large_commands_takes_turns_and_closes_no_client(int keys)
+    {
+        var services = Services(ClientLimits.None, _small);
+        string value = new('x', 2_000_000 / keys);
+        string command = RespClient.Encode(["MSET", .. Enumerable.Range(0, keys).SelectMany(key => new[] { $"k{key}", value })]);
+        await Task.WhenAll(Enumerable.Range(0, 30).Select(async _ =>
+        {
+            await using var client = new RespClient(services);
+            foreach (char[] piece in command.Chunk(64 << 10)) await client.SendAsync(new string(piece));
+            Assert.Equal("+OK", await client.ReplyAsync());
+        }));
+        Assert.Equal(0, _small.LeasedBytes);
+    }
+
+    [Fact]
+    public async Task A_command_that_the_memory_can_never_hold_closes_its_connection_and_names_the_limit()
+    {
+        await using var client = new RespClient(Services(ClientLimits.None, _small));
+        await client.SendAsync("*2\r\n$4\r\nECHO\r\n$9000000\r\n" + new string('x', 20_000));
+        Assert.Contains("commands of up to 6 MiB (cluster.memory-limit)", await client.ReplyAsync());
     }
 
     [Fact]
@@ -121,10 +161,10 @@ public class ClientLimitTests
         },
         TimeSpan.FromSeconds(30)));
 
-    private RespServices Services(ClientLimits limits) =>
+    private RespServices Services(ClientLimits limits, MemoryBudget? budget = null) =>
         new(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics())
         {
             Backend = new RespBackend(_shards.Router, _shards.Directory),
-            Guard = new ClientGuard(limits),
+            Guard = new ClientGuard(limits, budget),
         };
 }

@@ -63,6 +63,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G20")]
     public async Task A_read_uses_the_local_replica_only_if_it_has_reached_the_bookmark()
     {
         var shards = new FakeShards(1);
@@ -101,6 +102,7 @@ public class ClusterCommandTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G12")]
     public async Task A_write_carries_the_policy_of_its_connection_or_else_of_its_node()
     {
         var shards = new FakeShards(1);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
 
-/// <summary>What derives from the command table: the list in docs/commands.md and the arguments of COMMAND DOCS.</summary>
+/// <summary>What derives from the command table: the list in docs/redis/commands.md and the arguments of COMMAND DOCS.</summary>
 public class CommandReferenceTests
 {
     private const string UpdateVariable = "CLUSTER_UPDATE_DOCS";
@@ -15,10 +15,10 @@ public class CommandReferenceTests
     [Fact]
     public void The_reference_lists_the_command_table()
     {
-        string path = Repository.Path("docs", "commands.md"), text = File.ReadAllText(path).ReplaceLineEndings("\n");
+        string path = Repository.Path("docs", "redis", "commands.md"), text = File.ReadAllText(path).ReplaceLineEndings("\n");
         string expected = text[..(text.IndexOf(Marker, StringComparison.Ordinal) + Marker.Length)] + Generate();
         if (Environment.GetEnvironmentVariable(UpdateVariable) == "1") File.WriteAllText(path, expected);
-        else Assert.True(text == expected, $"docs/commands.md differs from the command table: run this test with {UpdateVariable}=1");
+        else Assert.True(text == expected, $"docs/redis/commands.md differs from the command table: run this test with {UpdateVariable}=1");
     }
 
     [Theory]

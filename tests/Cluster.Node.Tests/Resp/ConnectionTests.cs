@@ -173,6 +173,7 @@ public class ConnectionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G27")]
     public async Task A_node_that_stops_answers_what_it_has_read_and_closes()
     {
         var shards = new FakeShards(1);
@@ -205,6 +206,7 @@ public class ConnectionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G11")]
     public async Task Random_bytes_end_one_connection_and_nothing_else()
     {
         var shards = new FakeShards();

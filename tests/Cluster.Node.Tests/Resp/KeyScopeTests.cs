@@ -51,6 +51,32 @@ public sealed class KeyScopeTests : IAsyncLifetime
         Assert.Equal(Keys.SelectMany(key => Enumerable.Repeat(key, listed ?? times)), seen.Order(StringComparer.Ordinal));
     }
 
+    [Fact]
+    public async Task A_scan_of_all_nodes_misses_no_key_when_a_node_restarts_and_leads_fewer_shards() =>
+        await ScanAllAsync(moveAt: await ScanAllAsync(moveAt: -1, Reset) / 2, () =>
+        {
+            Lead(shard: 2, leader: 0);
+            Restart(2, _nodes[0].Backend!.Directory);
+            _nodes[2].RestartedAt = Environment.TickCount64;
+        });
+
+    [Fact]
+    public async Task A_sharded_subscriber_of_ioredis_is_closed_when_its_channel_is_subscribed_at_a_new_leader()
+    {
+        int shard = HashSlot.ToShard(HashSlot.Of("news"u8), Shards);
+        await using RespClient ioredis = new(_nodes[shard % 3]), plain = new(_nodes[shard % 3]), publisher = new(_nodes[0]);
+        await ioredis.CallAsync("CLIENT", "SETNAME", "ioredis-cluster(ssubscriber)");
+        foreach (var client in new[] { ioredis, plain }) await client.CallAsync("SSUBSCRIBE", "news");
+        _live.Backend.Router.Broker.JoinedElsewhere("news"u8);
+        await publisher.CallAsync("SPUBLISH", "news", "first");
+        Assert.EndsWith("first", await ioredis.ReplyAsync());
+
+        Lead(shard, (shard + 1) % 3);
+        _live.Backend.Router.Broker.JoinedElsewhere("news"u8);
+        await ioredis.Ended;
+        Assert.Equal(":1", await publisher.CallAsync("SPUBLISH", "news", "second"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

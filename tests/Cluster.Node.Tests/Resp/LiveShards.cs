@@ -21,7 +21,7 @@ internal sealed class LiveShards : IAsyncDisposable
     private readonly List<LocalShard> _locals = [];
     private readonly ShardServices _services;
 
-    public LiveShards(int shards, long bufferBytes = 1 << 20)
+    public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null)
     {
         var settings = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(200), WriteTimeout = TimeSpan.FromSeconds(30) };
         _services = new ShardServices
@@ -52,6 +52,7 @@ internal sealed class LiveShards : IAsyncDisposable
                 Initial = new Cluster.Actors.Shards.Core.Configuration(Lsn.None, [new Member(_services.NodeId, 1)], []),
                 SegmentBytes = 1 << 20,
                 BufferBytes = bufferBytes,
+                AdjustStore = store => store with { Memory = memory ?? store.Memory },
             });
             _locals.Add(local);
             _actors.Add(_system.ActorOf(ShardActor.Props(_services, local)));

@@ -8,7 +8,11 @@ public abstract class NodeClients : IAsyncLifetime
 {
     private readonly List<RespClient> _clients = [];
 
-    private protected LiveShards Shards { get; } = new(1);
+    private protected NodeClients(MemoryBudget? memory = null) => Shards = new(1, memory: memory);
+
+    private protected LiveShards Shards { get; }
+
+    private protected virtual int Level => FeatureLevels.Collections;
 
     /// <summary>The first client.</summary>
     private protected RespClient Main => _clients[0];
@@ -16,7 +20,7 @@ public abstract class NodeClients : IAsyncLifetime
     public Task InitializeAsync()
     {
         _clients.Add(Shards.Connect());
-        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
+        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = Level };
         return Task.CompletedTask;
     }
 

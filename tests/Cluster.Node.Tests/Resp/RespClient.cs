@@ -149,7 +149,7 @@ internal sealed class RespClient : IAsyncDisposable
         }
     }
 
-    private async Task<string> TakeLineAsync()
+    public async Task<string> TakeLineAsync()
     {
         while (true)
         {

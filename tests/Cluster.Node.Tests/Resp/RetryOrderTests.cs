@@ -14,6 +14,7 @@ public sealed class RetryOrderTests
     [InlineData("GET k", "DEL k", "010", ":1")]
     [InlineData("GET k", "DEL other", "010", "-TRYAGAIN")]
     [InlineData("GET k", "SET k 2 NX", "010", "-TRYAGAIN")]
+    [Trait("Guarantee", "G18")]
     public async Task Only_a_read_that_ran_before_the_retry_of_an_earlier_command_is_rejected(
         string first, string second, string dispatches, string secondReply)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Scripting;
 using Xunit;
@@ -36,6 +37,36 @@ public sealed class ScriptTests : IAsyncLifetime
         Assert.Equal(":1", await _client.CallAsync("EVALSHA", HashOf(Increment).ToUpperInvariant(), "1", Keys[1]));
         Assert.Equal("*2|:1|:0", await _client.CallAsync("SCRIPT", "EXISTS", HashOf(Increment), "*"));
         Assert.Equal(NoScript, await _other.CallAsync("EVALSHA", HashOf(Increment), "1", Keys[0]));
+    }
+
+    [Fact]
+    public async Task Concurrent_changes_of_a_library_leave_all_shards_with_the_same_code()
+    {
+        for (int round = 0; round < 40; round++)
+        {
+            string[] rival = round % 2 == 0 ? ["FUNCTION", "FLUSH"] : ["FUNCTION", "LOAD", "REPLACE", Returning(-round)];
+            string[] replies =
+                await Task.WhenAll(_client.CallAsync("FUNCTION", "LOAD", "REPLACE", Returning(round)), _other.CallAsync(rival));
+            Assert.DoesNotContain(replies, reply => reply[0] == '-');
+            Assert.Equal(await _client.CallAsync("FCALL", "f", "1", Keys[0]), await _client.CallAsync("FCALL", "f", "1", Keys[1]));
+        }
+    }
+
+    [Fact]
+    public async Task Repeating_a_change_that_reached_only_the_first_shard_completes_it_in_the_order_of_its_pipeline()
+    {
+        var (load, batch) = (new ArgumentList(), CommandBatch.Rent());
+        foreach (string word in new[] { "FUNCTION", "LOAD", Returning(1) }) load.Add(Encoding.ASCII.GetBytes(word));
+        batch.AddCall(load.Arguments, writes: true, protocol: 2);
+        var loaded = new Completion();
+        batch.Owner = loaded;
+        Assert.True(_live.Backend.Router.QueueOf(0).Submit(batch));
+        await loaded.Task;
+
+        string call = RespClient.Encode("FCALL", "f", "1", Keys[1]);
+        await _client.SendAsync(call + RespClient.Encode("FUNCTION", "LOAD", Returning(2)) + call);
+        foreach (string reply in new[] { "-ERR Function not found", "-ERR Library 'one' already exists", ":1" })
+            Assert.Equal(reply, await _client.ReplyAsync());
     }
 
     [Fact]
@@ -138,6 +169,8 @@ public sealed class ScriptTests : IAsyncLifetime
         Assert.Equal("-ERR Script killed by user with SCRIPT KILL...", await _client.ReplyAsync());
     }
 
+    private static string Returning(int number) => $"#!lua name=one\nredis.register_function('f', function() return {number} end)";
+
     private static string HashOf(string script) => Encoding.ASCII.GetString(ScriptHash.Of(Encoding.ASCII.GetBytes(script)));
 
     private RespClient Connect()
@@ -145,5 +178,10 @@ public sealed class ScriptTests : IAsyncLifetime
         var client = _live.Connect();
         ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
         return client;
+    }
+
+    private sealed class Completion() : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IBatchOwner
+    {
+        public void Completed(CommandBatch batch) => SetResult();
     }
 }

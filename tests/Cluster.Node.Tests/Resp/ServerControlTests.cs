@@ -10,7 +10,7 @@ public class ServerControlTests
     [InlineData("hash-max-ziplist-value 1kb", "hash-max-listpack-value", "1024")]
     [InlineData("lazyfree-lazy-expire YES", "lazyfree-lazy-expire", "yes")]
     [InlineData("maxclients 7 timeout 30", "timeout", "30")]
-    [InlineData("timeout 30 maxmemory 1gb", "timeout", "0")]
+    [InlineData("timeout 30 appendonly no", "timeout", "0")]
     [InlineData("timeout 30 timeout 31", "timeout", "0")]
     [InlineData("timeout -1", "timeout", "0")]
     [InlineData("timeout 30 port 0", "timeout", "30")]

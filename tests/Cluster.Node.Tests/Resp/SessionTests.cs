@@ -8,6 +8,7 @@ public class SessionTests
     private const string NoKeys = "-CROSSSLOT nothing was applied: a session write must have keys, all in one shard";
 
     [Fact]
+    [Trait("Guarantee", "G31"), Trait("Guarantee", "G33")]
     public async Task A_write_retried_on_another_connection_gets_its_original_reply_and_is_not_reapplied()
     {
         await using var live = new LiveShards(4);
@@ -40,6 +41,7 @@ public class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G31")]
     public async Task A_retried_transaction_gets_its_original_reply_and_is_not_reapplied()
     {
         await using var live = new LiveShards(4);
@@ -62,6 +64,7 @@ public class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G31"), Trait("Guarantee", "G32")]
     public async Task A_session_sequence_applies_only_to_the_next_write()
     {
         await using var live = new LiveShards(4);
@@ -96,6 +99,7 @@ public class SessionTests
 
     /// <summary>Sequences order writes only within a session, so a new leader could not order two writes of different sessions.</summary>
     [Fact]
+    [Trait("Guarantee", "G31")]
     public async Task A_named_write_is_never_in_flight_with_another_write_of_its_connection()
     {
         var shards = new FakeShards(1);

@@ -4,7 +4,6 @@ using System.Text;
 using Cluster.Actors.Dispatch;
 using Cluster.Node.Hosting;
 using Cluster.Node.Resp;
-using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -47,11 +46,12 @@ public sealed class SlowCommandOnLoopTests : NodeClients
             },
         };
         using var loop = new EventLoop();
-        await using var listener = new LoopListener(new IPEndPoint(IPAddress.Loopback, 0), () => loop, NullLogger.Instance);
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        await client.ConnectAsync(listener.EndPoint);
-        await using var server = (await listener.AcceptAsync())!;
-        var serving = new RespConnection(services, services.NewSession(null, null), server.Transport, loop).RunAsync(default);
+        await client.ConnectAsync(listener.LocalEndpoint);
+        using var server = new LoopConnection(await listener.AcceptSocketAsync(), loop);
+        var serving = new RespConnection(services, services.NewSession(null, null), server, loop).RunAsync(default);
         foreach (string packet in packets)
         {
             await client.SendAsync(Encoding.ASCII.GetBytes(packet + "\r\n"));

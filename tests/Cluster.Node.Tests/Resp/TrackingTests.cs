@@ -14,6 +14,15 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task Node_redis_is_told_its_keys_by_name_when_changes_may_have_been_missed()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT SETINFO LIB-NAME node-redis", "CLIENT TRACKING ON", "GET k");
+        Main.Services.Tracking.AllChanged(isFlush: false);
+        Assert.Equal(["invalidate k"], await WordsAsync(cache));
+        Assert.Equal(["+PONG"], await RunAsync(cache, "PING"));
+    }
+
+    [Fact]
     public async Task A_redirect_is_broken_as_soon_as_its_target_is_closing()
     {
         string target = (await RunAsync(await ConnectAsync("HELLO 3"), "CLIENT ID"))[0][1..];

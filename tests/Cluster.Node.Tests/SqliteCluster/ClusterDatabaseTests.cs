@@ -32,7 +32,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     {
         await using TestDatabase first = new(Log), second = new(Log);
         var deposed = await first.TakeOverAsync();
-        Run(deposed.Path, Table, "CREATE TABLE \"o\"\"dd\"(v)", "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO t VALUES('acked')");
+        Run(deposed.Path, Table, "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO t VALUES('acked')");
         await deposed.SyncAsync();
         using var application = SqliteConnection.Open(deposed.Path, Patience);
         application.Execute("INSERT INTO t VALUES('tail')");
@@ -40,7 +40,9 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         var writer = await second.TakeOverAsync();
         Assert.Null(await deposed.SyncAsync());
         await first.UntilAsync(() => first.Database.SetAsideCount == 1);
-        Assert.Contains("lease", Assert.Throws<SqliteException>(() => application.Execute("DELETE FROM t")).Message);
+        Assert.All(
+            ["DELETE FROM t", "CREATE TABLE n(v)", "DROP TABLE t", "INSERT INTO f VALUES(1)", "PRAGMA user_version=1", "VACUUM"],
+            sql => AssertReadOnly(application, sql));
         Assert.Equal("acked,tail", Run(first.SetAside.Single(), Values));
         Run(writer.Path, "INSERT INTO t VALUES('new')");
         Assert.Equal("acked,new", await first.QueryReplicaAsync(await writer.SyncAsync(), Values));
@@ -99,7 +101,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         var leaving = await first.TakeOverAsync();
         keys.OnWrite = async send =>
         {
-            if (leaving.Head.Levels[0].StagedParts == 2) await first.UntilAsync(() => leaving.IsEnding);
+            if (leaving.Head.Levels[0].StagedParts == 2) await first.UntilAsync(() => leaving.IsReleasing);
             return await send();
         };
         Run(leaving.Path, Table, LargeInsert);
@@ -112,20 +114,115 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_large_transaction_that_is_open_during_a_transfer_is_neither_acknowledged_nor_visible()
+    public async Task A_large_transaction_that_outlasts_a_transfer_is_not_visible_and_its_file_is_sealed_afterwards()
     {
-        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
+        await using TestDatabase first = new(Log, transactionTimeout: TimeSpan.Zero), second = new(Log, reachesOthers: true);
         var deposed = await first.TakeOverAsync();
         using var application = SqliteConnection.Open(deposed.Path, Patience);
         foreach (string sql in (string[])[Table, "INSERT INTO t VALUES(1)", "PRAGMA cache_size=1", "BEGIN", LargeInsert])
             application.Execute(sql);
 
         var writer = await second.TakeOverAsync();
+        await first.UntilAsync(() => first.Database.SetAsideCount == 1 && AcceptsWrites());
         application.Execute("COMMIT");
         Assert.Null(await deposed.SyncAsync());
         Assert.Equal(("1", "ok"), (Run(writer.Path, Count), Run(writer.Path, "PRAGMA integrity_check")));
-        await first.UntilAsync(() => first.Database.SetAsideCount == 1);
+        await first.UntilAsync(() => !AcceptsWrites());
+        AssertReadOnly(application, "DELETE FROM t");
         Assert.Equal("4", Run(first.SetAside.Single(), Count));
+
+        bool AcceptsWrites() => first.Database.Problem?.Contains("still accepts writes", StringComparison.Ordinal) == true;
+    }
+
+    [Fact]
+    public async Task A_transfer_waits_for_an_open_transaction()
+    {
+        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
+        var leaving = await first.TakeOverAsync();
+        using var application = SqliteConnection.Open(leaving.Path, Patience);
+        foreach (string sql in (string[])["BEGIN", Table, "INSERT INTO t VALUES('migrated')"]) application.Execute(sql);
+        var takeover = second.TakeOverAsync();
+        await first.UntilAsync(() => leaving.IsReleasing);
+        for (int i = 0; i < 3; i++) Assert.NotNull(await leaving.SyncAsync());
+        application.Execute("COMMIT");
+        Assert.Equal("migrated", Run((await takeover).Path, Values));
+        AssertReadOnly(application, "DELETE FROM t");
+    }
+
+    [Fact]
+    public async Task A_deposed_writer_does_not_acknowledge_a_statement_that_changed_no_page()
+    {
+        var keys = new ObservedKeys(_shards.Backend.Router);
+        await using TestDatabase first = new(new PageLog(keys, Log.Name)), second = new(Log);
+        var deposed = await first.TakeOverAsync();
+        Run(deposed.Path, Table, "INSERT INTO t VALUES('locked')");
+        await deposed.SyncAsync();
+        Task<DatabaseWriter>? takeover = null;
+        keys.OnWrite = async send =>
+        {
+            await (takeover ??= second.TakeOverAsync());
+            return await send();
+        };
+        Run(deposed.Path, "UPDATE t SET v = 'locked'");
+        Assert.Null(await deposed.SyncAsync());
+        await takeover!;
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_leader_that_loses_its_folder_creates_it_again_or_leaves_the_lease_to_another_node(bool canCreate)
+    {
+        await using var leader = new TestDatabase(Log, reachesOthers: true);
+        var lost = await leader.TakeOverAsync();
+        Run(lost.Path, Table, "INSERT INTO t VALUES('acked')");
+        await leader.QueryReplicaAsync(await lost.SyncAsync(), Values);
+        await using var other = new TestDatabase(Log, reachesOthers: true, vacancyTimeout: canCreate ? null : TimeSpan.Zero);
+        leader.Lead();
+        if (canCreate)
+        {
+            Directory.Move(leader.Root, leader.Root + ".lost");
+        }
+        else
+        {
+            Directory.Delete(Path.Combine(leader.Root, "work"));
+            File.WriteAllText(Path.Combine(leader.Root, "work"), "");
+            File.Delete(lost.Path);
+        }
+
+        Assert.Null(await lost.SyncAsync());
+        var next = canCreate ? leader : other;
+        await next.UntilAsync(() => next.Database.Writer is { IsEnding: false });
+        Run(next.Database.Writer!.Path, "INSERT INTO t VALUES('new')");
+        Assert.Equal("acked,new", await next.QueryReplicaAsync(await next.Database.Writer.SyncAsync(), Values));
+    }
+
+    [Fact]
+    public async Task A_damaged_standby_file_is_rebuilt_before_it_becomes_the_writer_file()
+    {
+        await using var first = new TestDatabase(Log);
+        var writer = await first.TakeOverAsync();
+        Run(writer.Path, Table, "INSERT INTO t VALUES('1000')");
+        await writer.SyncAsync();
+        await using var second = new TestDatabase(Log);
+        string standby = Path.Combine(second.Root, "work", "standby.db");
+        await second.UntilAsync(() => new FileInfo(standby) is { Exists: true, Length: 8192 });
+        using (var file = File.OpenHandle(standby, FileMode.Open, FileAccess.Write)) RandomAccess.Write(file, "9"u8, 8192 - 4);
+        Assert.Equal("1000", Run((await second.TakeOverAsync()).Path, Values));
+    }
+
+    [Fact]
+    public async Task The_replica_file_is_read_only_and_follows_during_a_read()
+    {
+        await using var node = new TestDatabase(Log);
+        var writer = await node.TakeOverAsync();
+        Run(writer.Path, Table);
+        await node.QueryReplicaAsync(await writer.SyncAsync(), Count);
+        Assert.False(new FileInfo(node.Database.ReplicaPath).UnixFileMode.HasFlag(UnixFileMode.UserWrite));
+        using var reader = SqliteConnection.Open(node.Database.ReplicaPath, Patience);
+        reader.BeginRead();
+        Run(writer.Path, "INSERT INTO t VALUES(1)");
+        Assert.Equal(("1", "0"), (await node.QueryReplicaAsync(await writer.SyncAsync(), Count), reader.Execute(Count)));
     }
 
     [Fact]
@@ -182,7 +279,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Compaction_bounds_the_log_and_a_blocked_replica_bridges_the_gap()
+    public async Task Compaction_bounds_the_log_while_a_reader_keeps_its_state()
     {
         const string digest = "SELECT hex(substr(v, 1, 8)) || hex(substr(v, -8)) FROM t";
         await using var node = new TestDatabase(Log, OnRequest with { CompactionInterval = TimeSpan.FromMilliseconds(20) });
@@ -235,4 +332,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         await node.UntilAsync(() => node.Database.Problem!.Contains("cluster level raise", StringComparison.Ordinal));
         Assert.Equal(0, (await Log.ReadHeadAsync(default)).Revision);
     }
+
+    private static void AssertReadOnly(SqliteConnection application, string sql) =>
+        Assert.Equal(SQLitePCL.raw.SQLITE_READONLY, Assert.Throws<SqliteException>(() => application.Execute(sql)).Code);
 }

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Node.CommandLine.Sqlite;
+using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.Http;
 using Cluster.Node.SqliteCluster;
 using Xunit;
 
@@ -16,9 +17,9 @@ public class HttpPageLogTests
         int requests = 0;
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var node = await SmallHttpServer.StartAsync(
+        await using var node = await HttpServer.StartAsync(
             socket.LocalEndPoint!,
-            context => SmallHttpServer.ReplyAsync(context, ++requests == 1 ? 503 : 200, SmallHttpServer.PlainText, $"{requests}"),
+            context => context.ReplyAsync(++requests == 1 ? 503 : 200, $"{requests}"),
             _ => socket);
         using var log = new HttpPageLog($"cluster://{socket.LocalEndPoint}/app");
         Assert.Equal("2"u8.ToArray(), await log.ReadPartAsync(0, 1, 0, default));
@@ -29,7 +30,7 @@ public class HttpPageLogTests
     [InlineData("the secret is needed\n", "the secret is needed")]
     [InlineData("", "")]
     public void An_error_reply_becomes_one_plain_line(string body, string line) =>
-        Assert.Equal(line, HttpPageLog.ErrorOf(Encoding.UTF8.GetBytes(body)));
+        Assert.Equal(line, AdminClient.ErrorOf(Encoding.UTF8.GetBytes(body)));
 
     [Theory]
     [InlineData("cluster://localhost/app")]

@@ -21,18 +21,26 @@ internal sealed class TestDatabase : IAsyncDisposable
     private readonly ShardCell _cell = new(0);
 
     public TestDatabase(
-        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys)
+        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys,
+        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null)
     {
-        var folder = new DatabaseFolder(_folder.Path, "app", OnRequest.KeepSetAside);
+        var folder = new DatabaseFolder(Root, "app", OnRequest.KeepSetAside);
         folder.ResetWork();
         Database = new ClusterDatabase(
             new DatabaseContext("app", log, _cell, folder, settings ?? OnRequest, NullLogger.Instance),
-            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty) { ReleaseTimeout = 2 * Patience });
+            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty)
+            {
+                ReleaseTimeout = 2 * Patience,
+                TransactionTimeout = transactionTimeout ?? 2 * Patience,
+                VacancyTimeout = vacancyTimeout ?? 2 * Patience,
+            });
     }
 
     public ClusterDatabase Database { get; }
 
-    public string[] SetAside => Directory.GetFiles(Path.Combine(_folder.Path, "set-aside"), "app.db", SearchOption.AllDirectories);
+    public string Root => Path.Combine(_folder.Path, "app");
+
+    public string[] SetAside => Directory.GetFiles(Path.Combine(Root, "set-aside"), "app.db", SearchOption.AllDirectories);
 
     public static string? Run(string path, params string[] statements)
     {
@@ -47,10 +55,12 @@ internal sealed class TestDatabase : IAsyncDisposable
             Assert.True(Environment.TickCount64 - start < Patience.TotalMilliseconds, $"timed out; {Database.Problem}");
     }
 
+    public void Lead() => _cell.State = ShardState.Leading;
+
     /// <summary>Leads until it is the writer. It keeps the lease until another node leads.</summary>
     public async Task<DatabaseWriter> TakeOverAsync()
     {
-        _cell.State = ShardState.Leading;
+        Lead();
         await UntilAsync(() => Database.Writer is not null);
         _cell.State = ShardState.Replicating;
         Assert.NotNull(await Database.Writer!.SyncAsync());

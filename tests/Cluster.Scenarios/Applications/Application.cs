@@ -16,15 +16,22 @@ internal enum Promise
     AtMostOnce,
 }
 
-/// <summary>A program that uses one library as its manual says. docs/applications.md lists the versions.</summary>
+/// <summary>A program that uses one library as its manual says. docs/redis/applications.md lists the versions.</summary>
 /// <param name="KeepsResults">The program answers <c>get</c>.</param>
 /// <param name="KnowsClusters">The library works with three shards and a slot map.</param>
 internal sealed record Application(string Name, Promise Promise, string[] Command, bool KeepsResults = true, bool KnowsClusters = false)
 {
-    /// <summary>An interpreter that has Celery and Django.</summary>
+    /// <summary>An interpreter that has Celery, RQ and Django.</summary>
     public static readonly string Python = Environment.GetEnvironmentVariable("CLUSTER_APPLICATIONS_PYTHON") ?? "python3";
 
     public static readonly Application Django = new("Django", Promise.Stored, Script(Python, "django_cache.py"));
+
+    public static readonly Application[] OnNumberedDatabases =
+    [
+        new("Bull", Promise.AtLeastOnce, Script("node", "bull-jobs.js")) { Database = 1 },
+        new("RQ", Promise.Popped, Script(Python, "rq_jobs.py")) { Database = 2 },
+        new("Celery", Promise.Popped, Script(Python, "celery_jobs.py")) { Database = 3 },
+    ];
 
     private static readonly Application[] All =
     [
@@ -41,6 +48,8 @@ internal sealed record Application(string Name, Promise Promise, string[] Comman
         new("Celery", Promise.Popped, Script(Python, "celery_jobs.py")),
         Django,
     ];
+
+    public int Database { get; init; }
 
     /// <summary>All, or those that CLUSTER_APPLICATIONS names, separated by commas.</summary>
     public static Application[] Selected => Environment.GetEnvironmentVariable("CLUSTER_APPLICATIONS") is { } names

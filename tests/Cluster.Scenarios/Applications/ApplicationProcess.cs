@@ -25,6 +25,7 @@ internal sealed class ApplicationProcess : IDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            Environment = { ["DATABASE"] = $"{application.Database}" },
         })!;
         _process.OutputDataReceived += (_, line) => Received(line.Data);
         _process.ErrorDataReceived += (_, line) => Log.Add(line.Data ?? "");

@@ -8,6 +8,7 @@ using static Cluster.Scenarios.Buckets.BucketApi;
 
 namespace Cluster.Scenarios.Buckets;
 
+[Trait("Tier", "2")]
 public class BucketFailoverScenarios(ITestOutputHelper output)
 {
     private static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_BUCKET_KILLS"), out int kills) ? kills : 1;

@@ -49,6 +49,8 @@ public class BucketHttpScenarios
         using var folder = new Folder();
         using var node = new Member("alone", folder.Path, 0, "cluster.shards=2", "cluster.write-timeout=20s");
         await node.StartAsync();
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/health/live");
         Assert.DoesNotMatch(@"MongoDB|Cluster\.Buckets", await File.ReadAllTextAsync($"/proc/{node.Process!.Id}/maps"));
         foreach (var (request, status, text) in Exchanges)
         {
@@ -56,7 +58,6 @@ public class BucketHttpScenarios
             Assert.True(reply.Status == status && reply.Body.Contains(text.Replace('\'', '"')), $"{request}: {reply}\n{node.Log.Tail()}");
         }
 
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         string metrics = await http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics");
         Assert.Contains("""cluster_bucket_requests_total{status="409",command="insert"} 1""", metrics);
         Assert.Contains("""cluster_bucket_copy_sequence{bucket="b"} 1""", metrics);

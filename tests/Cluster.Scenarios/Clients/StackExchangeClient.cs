@@ -29,7 +29,8 @@ internal sealed class StackExchangeClient(string configuration) : IClientLibrary
         {
             return await _redis.GetDatabase().StringSetAsync(key, key) ? "OK" : "not set";
         }
-        catch (Exception failure) when (failure is RedisException or RedisTimeoutException)
+        // Commands that wait for a master fail with ObjectDisposedException when Sentinel names another.
+        catch (Exception failure) when (failure is RedisException or RedisTimeoutException or ObjectDisposedException)
         {
             return failure is RedisServerException ? failure.Message : failure.GetType().Name;
         }

@@ -12,6 +12,9 @@ internal sealed class TypeCommandGenerator(Random random)
         HSET|HMSET $h (,$m,$v)  ;  HSET $h <$m,$v>  ;  HSETNX $h $m $v  ;  HGET|HEXISTS|HSTRLEN $h $m  ;  HMGET|HDEL $h (,$m)
         HDEL $h <$m>  ;  LCS $b $b [LEN|IDX]
         HLEN|HGETALL|HKEYS|HVALS $h  ;  HINCRBY $h $m $i|$i|9223372036854775807  ;  HINCRBYFLOAT $h $m $f  ;  HRANDFIELD $h 100000|0
+        HEXPIREAT $h $T [NX|XX|GT|LT] FIELDS 2 $m $m  ;  HEXPIRETIME|HPEXPIRETIME|HPERSIST|HGETDEL $h FIELDS 2 $m $m
+        HSETEX $h [NX|XX] [FNX|FXX] EXAT,$T|KEEPTTL FIELDS 2 $m $v $m $v  ;  HGETEX $h [EXAT,$T|PERSIST] FIELDS 2 $m $m
+        SET $b $v IFEQ $v [GET]  ;  DELIFEQ $b $v  ;  MSETEX 2 $b $v $b $v [NX|XX] [EXAT,8000000000|KEEPTTL]
         LPUSH|RPUSH|LPUSHX|RPUSHX $l (,$v)  ;  LPUSH|RPUSH $l <$v>  ;  LPOP|RPOP $l [$i]  ;  LLEN $l  ;  LINDEX $l $i  ;  LSET $l $i $v
         LRANGE $l $i $i  ;  LTRIM $l $i $i  ;  LREM $l $i $v  ;  LINSERT $l BEFORE|AFTER $v $v  ;  RPOPLPUSH $l $l
         LPOS $l $v [RANK,$i] [COUNT,$i] [MAXLEN,$i]  ;  LMOVE $l $l LEFT|RIGHT LEFT|RIGHT  ;  LMPOP 2 $l $l LEFT|RIGHT [COUNT,$i]
@@ -39,7 +42,7 @@ internal sealed class TypeCommandGenerator(Random random)
         GEOADD $G [NX|XX] [CH] (,$P,$m)  ;  GEOPOS|GEOHASH $G (,$m)  ;  GEODIST $G $m $m [km|mi]
         GEOSEARCH $G FROMLONLAT,$P|FROMMEMBER,$m BYRADIUS,$N,km|BYBOX,$N,$N,km ASC|DESC [COUNT,$n] [WITHDIST] [WITHHASH]
         TYPE|PERSIST|EXPIRETIME $k  ;  EXISTS|MGET (,$k)  ;  DEL $k  ;  RENAME|RENAMENX $k $k  ;  COPY $k $k [REPLACE]  ;  DBSIZE
-        KEYS *|l?  ;  EXPIREAT $k 8000000000|8000000001|8000000002|1  ;  SORT $l|$s|$z [ALPHA|ALPHA,STORE,$l] [DESC] [LIMIT,$i,$i]
+        KEYS *|l?  ;  EXPIREAT $k $T  ;  SORT $l|$s|$z [ALPHA|ALPHA,STORE,$l] [DESC] [LIMIT,$i,$i]
         EVAL return{redis.call('type',KEYS[1]),redis.pcall('llen',KEYS[1])} 1 $k
         EVAL return{redis.pcall('zadd',KEYS[1],ARGV[1],ARGV[2]),redis.pcall('zscore',KEYS[1],ARGV[2])} 1 $z $f $m
         """;
@@ -93,6 +96,7 @@ internal sealed class TypeCommandGenerator(Random random)
         "$D" => random.Next(10) == 0 ? Word("$d") : Pick($"{++_lastId}-0", $"{++_lastId}", $"{_lastId}-*"),
         "$d" => $"{Math.Max(0, _lastId - random.Next(40))}{Pick("", "-0", "-0", "-1")}",
         "($d" => "(" + Word("$d"),
+        "$T" => Pick("8000000000", "8000000001", "8000000002", "1"),
         "$t" => Pick("u1", "u8", "i5", "i16", "u63", "i64", "u64"),
         "$o" => Pick("", "#") + random.Next(40),
         _ => word,

@@ -7,7 +7,8 @@ async function connect() {
   if (library.startsWith('ioredis')) {
     const Redis = require('ioredis');
     const isCluster = library.endsWith('cluster');
-    const client = isCluster ? new Redis.Cluster(nodes, { redisOptions: { connectionName: 'session:per-node' } }) : new Redis(nodes[0]);
+    const single = library.endsWith('sentinel') ? { sentinels: nodes, name: 'mymaster' } : nodes[0];
+    const client = isCluster ? new Redis.Cluster(nodes, { redisOptions: { connectionName: 'session:per-node' } }) : new Redis(single);
     client.on('error', log);
     return { client, masters: () => isCluster ? client.nodes('master') : [client], size: at => at.dbsize(), scan: at => at.scanStream() };
   }

@@ -1,4 +1,4 @@
-"""The Python side of ScriptedClient: python3 session.py plain|cluster PORT..."""
+"""The Python side of ScriptedClient: python3 session.py plain|cluster|sentinel PORT..."""
 import json
 import sys
 
@@ -11,6 +11,8 @@ targets = {"target_nodes": RedisCluster.PRIMARIES} if is_cluster else {}
 
 
 def connect():
+    if sys.argv[1] == "sentinel":
+        return redis.Sentinel([("127.0.0.1", port) for port in ports]).master_for("mymaster", decode_responses=True)
     if not is_cluster:
         return redis.Redis("127.0.0.1", ports[0], decode_responses=True)
     nodes = [ClusterNode("127.0.0.1", port) for port in ports]

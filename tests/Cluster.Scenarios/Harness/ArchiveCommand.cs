@@ -6,9 +6,11 @@ namespace Cluster.Scenarios.Harness;
 internal static class ArchiveCommand
 {
     /// <summary>Returns the exit code and all output.</summary>
-    public static async Task<(int Code, string Text)> RunAsync(NodeLog log, params string[] arguments)
+    public static Task<(int Code, string Text)> RunAsync(NodeLog log, params string[] arguments) => RunAsync(null, log, arguments);
+
+    public static async Task<(int Code, string Text)> RunAsync(string? password, NodeLog log, params string[] arguments)
     {
-        using var process = NodeProcess.Start(log, ["archive", .. arguments]);
+        using var process = NodeProcess.StartWithPassword(password, log, ["archive", .. arguments]);
         int code = await process.ExitCodeAsync();
         return (code, string.Join('\n', process.Output.Concat(process.Errors)));
     }
@@ -18,7 +20,7 @@ internal static class ArchiveCommand
     {
         var (code, text) = await RunAsync(log, arguments);
         return code == 0 ? null : text;
-    });
+    }, Poll.ByProcess);
 
     /// <summary>Waits until <c>archive status</c> reports that every write acknowledged before this call is archived.</summary>
     public static Task<TimeSpan> HasCaughtUpAsync(Member node)
@@ -39,7 +41,7 @@ internal static class ArchiveCommand
             bool hasMetaShard = shards.Count > topology.Shards.Length;
             bool hasBacklog = shards.Any(reports => reports.Any(shard => shard.GetProperty("gapRecords").GetInt64() > 0));
             return isCurrent && hasMetaShard && !hasBacklog ? null : text;
-        });
+        }, Poll.ByProcess);
     }
 
     /// <summary>Waits until <c>archive status</c> exits with 1 and reports the problem.</summary>
@@ -48,5 +50,5 @@ internal static class ArchiveCommand
     {
         var (code, text) = await RunAsync(node.Log, "status", "--http", $"{node.Host.Address}:{node.HttpPort}");
         return code == 1 && text.Contains(problem, StringComparison.OrdinalIgnoreCase) ? null : text;
-    });
+    }, Poll.ByProcess);
 }

@@ -47,7 +47,7 @@ internal sealed class GrowingCluster : NodeGroup
             foreach (var node in nodes[1..])
                 if ((await node.TopologyAsync()).Epoch != topology.Epoch) return $"{node.Name} is not at epoch {topology.Epoch}";
             return topology.NotLedBy(names);
-        });
+        }, Poll.Seldom);
     }
 
     public override void Dispose()

@@ -1,11 +1,7 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Waits out a fault whose duration is part of the scenario.</summary>
+/// <summary>Sleeps where a duration is part of the scenario. WaitingTests lists the files that may.</summary>
 internal static class Hold
 {
-    public static async Task ForAsync(TimeSpan time)
-    {
-        using var timer = new PeriodicTimer(time);
-        await timer.WaitForNextTickAsync();
-    }
+    public static Task ForAsync(TimeSpan time) => time > TimeSpan.Zero ? Task.Delay(time) : Task.CompletedTask;
 }

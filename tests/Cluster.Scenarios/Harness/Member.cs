@@ -53,6 +53,9 @@ internal sealed class Member : IDisposable
     /// <summary>Overrides the build's feature levels at the next start, for example 1-1; null keeps them.</summary>
     public string? Levels { get; set; }
 
+    /// <summary>Settings for this node alone, from its next start on.</summary>
+    public List<string> OwnDefinitions { get; } = [];
+
     /// <summary>Added to the environment of its next process.</summary>
     public Dictionary<string, string?> Variables { get; } = [];
 
@@ -63,7 +66,7 @@ internal sealed class Member : IDisposable
     {
         Process?.Dispose();
         (string, string?)[] variables = [("CLUSTER_FEATURE_LEVELS", Levels), .. Variables.Select(pair => (pair.Key, pair.Value))];
-        Process = NodeProcess.StartNode(Log, Host.Namespace, Program, variables, _arguments);
+        Process = NodeProcess.StartNode(Log, Host.Namespace, Program, variables, [.. _arguments, .. Definitions(OwnDefinitions)]);
         return Process;
     }
 

@@ -29,7 +29,7 @@ internal abstract class NodeGroup : IDisposable
         {
             var topology = await All[0].TopologyAsync(); // each replica reports its own state
             return topology.NotLedBy(names) ?? topology.NotCaughtUp();
-        });
+        }, Poll.Seldom);
     }
 
     /// <summary>

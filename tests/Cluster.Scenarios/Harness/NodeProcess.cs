@@ -10,6 +10,13 @@ namespace Cluster.Scenarios.Harness;
 /// </summary>
 internal sealed partial class NodeProcess : IDisposable
 {
+    /// <summary>The keys of the tests' own S3 server, so that the AWS SDK looks for no others.</summary>
+    private static readonly (string, string?)[] Cloud =
+    [
+        ("AWS_ACCESS_KEY_ID", "S3RVER"), ("AWS_SECRET_ACCESS_KEY", "S3RVER"),
+        ("AWS_EC2_METADATA_DISABLED", "true"), ("AWS_CSM_ENABLED", "false"),
+    ];
+
     private readonly Process _process;
     private readonly NodeLog _log;
     private readonly List<string> _output = [];
@@ -72,11 +79,14 @@ internal sealed partial class NodeProcess : IDisposable
 
     public static NodeProcess Start(NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments);
 
+    public static NodeProcess StartWithPassword(string? password, NodeLog log, params IEnumerable<string> arguments) =>
+        Start(log, null, null, arguments, ("CLUSTER_PASSWORD", password));
+
     /// <summary>The process kills itself at the given point (CLUSTER_CRASH_POINT).</summary>
     public static NodeProcess StartUntil(string crashPoint, NodeLog log, params IEnumerable<string> arguments) =>
         Start(log, null, null, arguments, ("CLUSTER_CRASH_POINT", crashPoint));
 
-    private static NodeProcess Start(
+    public static NodeProcess Start(
         NodeLog log, string? networkNamespace, string? program, IEnumerable<string> arguments, params (string, string?)[] variables)
     {
         program ??= DefaultProgram;
@@ -94,7 +104,7 @@ internal sealed partial class NodeProcess : IDisposable
             UseShellExecute = false,
         };
         start.Environment.TryAdd("DOTNET_TieredPGO", "0"); // profiling does not pay off in short-lived nodes
-        foreach (var (name, value) in variables)
+        foreach (var (name, value) in Cloud.Concat(variables))
             if (value is not null) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
         return new NodeProcess(start, log);

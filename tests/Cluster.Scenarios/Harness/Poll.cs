@@ -13,6 +13,9 @@ internal static class Poll
     /// <summary>The polling interval for expensive queries.</summary>
     public static readonly TimeSpan Seldom = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The polling interval for queries that start a process.</summary>
+    public static readonly TimeSpan ByProcess = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     public static Task<TimeSpan> UntilAsync(string what, Func<bool> condition) =>

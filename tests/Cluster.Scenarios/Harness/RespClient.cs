@@ -22,7 +22,7 @@ internal readonly record struct Reply(ReplyKind Kind, string Text, Reply[]? Item
     /// <summary>True for an error that guarantees that the command was not and never will be appended.</summary>
     public bool IsDefiniteRefusal =>
         Kind == ReplyKind.Error && Text.Split(' ')[0] is "MOVED" or "CLUSTERDOWN" or "TRYAGAIN" or "READONLY" or "LOADING" or "NOREPLICAS"
-            or "MISCONF" or "EXECABORT";
+            or "MISCONF" or "OOM" or "EXECABORT";
 
     public bool IsUnknownOutcome => Kind == ReplyKind.Error && Text.StartsWith("UNKNOWN ", StringComparison.Ordinal);
 
@@ -144,6 +144,7 @@ internal sealed class RespClient : IDisposable
                 var value = new byte[length + 2];
                 await _stream.ReadExactlyAsync(value, cancel);
                 return new Reply(ReplyKind.Bulk, Encoding.Latin1.GetString(value, 0, length));
+            case '*' when rest == "-1": return new Reply(ReplyKind.Nil, "");
             case '*':
                 var items = new Reply[int.Parse(rest, CultureInfo.InvariantCulture)];
                 for (int i = 0; i < items.Length; i++) items[i] = await ReadAsync(cancel);

@@ -5,6 +5,7 @@ namespace Cluster.Scenarios.Harness;
 internal enum Signal
 {
     HangUp = 1,
+    Interrupt = 2,
     Kill = 9,
     Terminate = 15,
     Continue = 18,

@@ -23,7 +23,7 @@ internal sealed class WallClock
     {
         Node = node;
         _file = Path.Combine(folder, node.Name + ".clock");
-        node.Variables["LD_PRELOAD"] = Library ?? throw new InvalidOperationException(WhyNot());
+        node.Variables["LD_PRELOAD"] = Library ?? throw new InvalidOperationException("libfaketime is not installed (package faketime)");
         node.Variables["FAKETIME_TIMESTAMP_FILE"] = _file;
         node.Variables["FAKETIME_CACHE_DURATION"] = "1";
         node.Variables["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
@@ -36,9 +36,6 @@ internal sealed class WallClock
 
     public bool IsWrong { get; private set; }
 
-    /// <summary>The reason why clocks cannot be set here, or null.</summary>
-    public static string? WhyNot() => Library is null ? "libfaketime is not installed (package faketime)" : null;
-
     /// <param name="seconds">The offset from the true time; 0 corrects the clock.</param>
     public void Set(int seconds)
     {
@@ -47,5 +44,13 @@ internal sealed class WallClock
         File.Move(_file + ".new", _file, overwrite: true);
         IsWrong = seconds != 0;
         Node.Log.Note($"wall clock {offset} s");
+    }
+
+    /// <summary>Sets the clock and waits until the node's time of day has followed, which needs the same leap at a majority.</summary>
+    public Task LeapAsync(int seconds)
+    {
+        int from = Node.Log.Count;
+        Set(seconds);
+        return Poll.UntilAsync($"{Node.Name} follows the leap", () => Node.Log.Find(from, "the time of day jumped").Length > 0);
     }
 }

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
+[Trait("Tier", "2")]
 public class SqliteFailoverScenarios(ITestOutputHelper output)
 {
     private static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SQLITE_KILLS"), out int kills) ? kills : 2;

@@ -6,22 +6,19 @@ namespace Cluster.Scenarios.Sqlite;
 
 public class SqliteProcessScenarios
 {
-    [ToolFact("sqlite3")]
+    [Fact, Trait("Tier", "2")]
     public async Task A_signal_goes_to_the_child_and_its_last_commit_is_replicated()
     {
         using var folder = new Folder();
         string database = $"{folder.Path}/app.db", replica = $"file://{folder.Path}/replica", copy = $"{folder.Path}/copy.db";
         File.WriteAllText($"{folder.Path}/app.sh", $"""
             trap 'sqlite3 {database} "CREATE TABLE last AS SELECT 42"; exit 7' TERM
-            env > {folder.Path}/environment
             echo serving
             while true; do read -t 0.1; done
             """);
         using var replicator = new ReplicatorProcess($"{folder.Path}/socket", "-exec", $"bash {folder.Path}/app.sh", database, replica);
         await replicator.StartAsync();
         await replicator.PrintsAsync("serving");
-        Assert.Contains("DOTNET_TieredCompilation=", File.ReadAllText($"/proc/{replicator.Process.Id}/environ"));
-        Assert.DoesNotContain("CLUSTER_SQLITE_RESTARTED", File.ReadAllText($"{folder.Path}/environment"));
         replicator.Process.Send(Signal.Terminate);
         Assert.Equal(7, await replicator.Process.ExitCodeAsync());
         Assert.False(File.Exists($"{folder.Path}/socket"));

@@ -1,22 +1,21 @@
-using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
 /// <summary>CLUSTER_SQLITE_ROUNDS=500 is the long form. CLUSTER_SQLITE_SEED chooses other plans; timing varies in any case.</summary>
+[Trait("Tier", "2")]
 public class SqliteTortureScenarios(ITestOutputHelper output)
 {
     private const int RoundsPerDatabase = 10;
 
     private readonly SortedDictionary<string, int> _counts = [];
 
-    [TortureFact]
+    [Fact]
     public Task Every_transaction_id_of_a_folder_restores_to_a_committed_state() => RunAsync(usesS3: false,
         [TortureFault.FullDisk, TortureFault.Kill, TortureFault.Pause, TortureFault.KillAndTruncateWal]);
 
-    [TortureFact("s3rver")]
+    [Fact]
     public Task Every_transaction_id_of_a_bucket_restores_to_a_committed_state() => RunAsync(usesS3: true, [TortureFault.S3]);
 
     private static int? Variable(string name) => int.TryParse(Environment.GetEnvironmentVariable(name), out int value) ? value : null;
@@ -39,11 +38,5 @@ public class SqliteTortureScenarios(ITestOutputHelper output)
         }
 
         foreach (var (name, count) in _counts) output.WriteLine($"{count,8} {name}");
-    }
-
-    private sealed class TortureFactAttribute : FactAttribute
-    {
-        public TortureFactAttribute(params string[] programs) =>
-            Skip = new ToolFactAttribute(["python3", "sqlite3", .. programs]).Skip ?? new FaultFactAttribute().Skip;
     }
 }

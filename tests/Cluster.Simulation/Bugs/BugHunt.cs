@@ -35,6 +35,9 @@ internal static class BugHunt
         var options = new SimulationOptions { Seed = seed, Shards = 1, Places = false, HasSlotHolders = false, Recovers = false };
         options =
             Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
+        options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
+        options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
+        options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {
             (PlantedBug.LeaseFromReceiveTime, _) => options with { Reads = ReadMode.Lease },

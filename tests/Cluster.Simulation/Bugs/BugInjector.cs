@@ -16,6 +16,7 @@ namespace Cluster.Simulation.Bugs;
 internal sealed class BugInjector(SimulationOptions options)
 {
     private readonly SeamBug _bug = options.SeamBug;
+    private readonly DatabaseBugs _databases = new(options.SeamBug);
     private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
     private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
 
@@ -24,6 +25,7 @@ internal sealed class BugInjector(SimulationOptions options)
 
     public void Submitting(ClientBatch client)
     {
+        _databases.Submitting(client.Batch);
         bool isLarge = client.Batch.ArgumentBytes >= DrawnSettings.LargeBatchBytes;
         if (_bug == SeamBug.LargeWriteOvertaken && isLarge)
             client.Lane = client;
@@ -31,6 +33,7 @@ internal sealed class BugInjector(SimulationOptions options)
 
     public ReplicaStart Starting(SimulatedReplica replica, ReplicaStart start)
     {
+        replica.Local.Damage.SkipsCheck = _bug == SeamBug.ChecksumSkipped;
         if (replica.Local.FullResyncs == 0)
             return start;
         if (_bug == SeamBug.SessionsMissingFromSnapshot)
@@ -45,6 +48,7 @@ internal sealed class BugInjector(SimulationOptions options)
 
     public object Receiving(SimulatedReplica replica, object message)
     {
+        _databases.Receiving(replica, message);
         switch (_bug, message)
         {
             case (_, ShardInbound inbound):
@@ -61,6 +65,15 @@ internal sealed class BugInjector(SimulationOptions options)
                 break;
             case (SeamBug.ForwardStreamsForgotten, PeerUp) when replica.Core is { CanAppend: true } core:
                 PrivateState.PartOf<ForwardReceiver>(replica.Host).BeginLeading(core.Term.Value);
+                break;
+            case (SeamBug.PendingEvictionsForgotten, Evictor) when replica.Core is not null:
+                var meter = replica.Local.Store.Meter;
+                long measured = PrivateState.NextOf(meter);
+                meter.Reset();
+                PrivateState.NextOf(meter) = measured;
+                break;
+            case (SeamBug.WatchSurvivesEviction, Evictor evictor) when replica.Core is not null:
+                PrivateState.WatchesOf(evictor) = new WatchedKeys(replica.Local.Store.Databases);
                 break;
             case (SeamBug.DamagedSnapshotInstalled, SnapshotFetched fetched):
                 var (files, segment) = (replica.Node.Disk.Files, fetched.Manifest.Files[^1]);
@@ -81,12 +94,14 @@ internal sealed class BugInjector(SimulationOptions options)
 
     public void BeforeEffect(SimulatedReplica replica, in Effect effect)
     {
+        _databases.BeforeEffect(replica, effect);
         if (options.CoreBug == PlantedBug.StaleSnapshotInstalled && effect.Kind == EffectKind.InstallSnapshot)
             _installations[replica] = effect;
     }
 
     public void AfterMessage(SimulatedReplica replica)
     {
+        _databases.AfterMessage(replica);
         if (replica.Core is not { } core)
             return;
         var store = replica.Local.Store;

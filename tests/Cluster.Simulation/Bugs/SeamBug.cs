@@ -82,4 +82,31 @@ internal enum SeamBug : byte
 
     /// <summary>Snapshots: a damaged segment passes verification.</summary>
     DamagedSnapshotInstalled,
+
+    /// <summary>Databases: a retried FLUSHDB is not recognized.</summary>
+    FlushRepeatedOnRetry,
+
+    /// <summary>Databases: FLUSHDB takes a space that the sweep has not emptied.</summary>
+    SpaceReusedEarly,
+
+    /// <summary>Databases: a truncation leaves the cached table as it is.</summary>
+    TruncatedSwapStaysCached,
+
+    /// <summary>Databases: a swap does not count as a change of the keys that it takes away.</summary>
+    WatchSurvivesSwap,
+
+    /// <summary>Databases: the sweep deletes a head without a garbage marker.</summary>
+    SweepLeaksPages,
+
+    /// <summary>Databases: a run goes on in another database.</summary>
+    RunCrossesSelect,
+
+    /// <summary>Eviction: what pending deletes will free still counts as live.</summary>
+    PendingEvictionsForgotten,
+
+    /// <summary>Eviction: it does not count as a change of a watched key.</summary>
+    WatchSurvivesEviction,
+
+    /// <summary>Reads: a block is used although its checksum does not match.</summary>
+    ChecksumSkipped,
 }

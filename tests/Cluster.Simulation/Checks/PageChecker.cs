@@ -16,12 +16,16 @@ internal sealed class PageChecker(SimulatedWorld world)
         if (record.Pages.Count == 0 && _heads.Count == 0)
             return;
         var touched = new HashSet<PageOwner>();
-        foreach (var change in record.Changes)
+        foreach (var change in record.Changes.Concat(record.Numbered.Select(static key => key.Change)))
         {
             if (_heads.Remove(change.Key, out var old))
                 touched.Add(old.Owner);
             if (KeyTags.HasPages(change.Tag))
                 touched.Add((_heads[change.Key] = PageRange.OfHead(change.Value)).Owner);
+            world.Coverage.HeadsWithTrash += KeyTags.HasPages(change.Tag) && Collection.HasTrash(change.Value) ? 1 : 0;
+            var text = change.Tag == StringHead.Tag ? StringHead.Read(change.Value) : default;
+            world.Coverage.StringsWithBase += Math.Sign(text.BaseBytes);
+            world.Coverage.StringsWithPatches += Math.Sign(text.PatchesEnd);
         }
 
         foreach (var page in record.Pages)

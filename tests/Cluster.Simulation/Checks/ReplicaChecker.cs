@@ -26,6 +26,8 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     private readonly List<(long Incarnation, SeenRecord Last)> _deleted = [];
 
     private readonly HashSet<(PageOwner, uint)> _seenPages = [];
+    private readonly HashSet<int> _seenNumbered = [];
+    private readonly SpaceKeys _keys = new();
 
     private SimulatedReplica? _replica;
     private long _incarnation;
@@ -122,7 +124,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
                 Appends(effect.PullAnswer);
                 break;
             case EffectKind.AppendConfiguration when Core.IsLeading && Core.Term == effect.Term:
-                ChangesConfiguration();
+                ChangesConfiguration(effect.Configuration!);
                 break;
             case EffectKind.InstallSnapshot:
                 _votes.TakesRecordsOf(effect.Snapshot!.Term);
@@ -262,13 +264,30 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         _appending = (answer.Last, answer.PartOffset > 0);
     }
 
-    /// <summary>R9: one change at a time, and only after a commit in the leader's term.</summary>
-    private void ChangesConfiguration()
+    /// <summary>R9: one change at a time, and only after a commit in the leader's term. R19 is for voters without a majority.</summary>
+    private void ChangesConfiguration(Configuration next)
     {
+        var current = Log.Last.Configuration;
+        int intact = current.Voters.Count(IsIntact);
+        if (next.Voters.Length == 1 && Log.Contains(shard.Checker.Committed.Last)
+            && (intact < current.Majority || !current.Voters.Where(IsIntact).Any(CanBeElected)))
+            return;
         if (Log.Last.Configuration.Lsn > Core.Commit)
             Fail($"changes the configuration while that of {Log.Last.Configuration.Lsn} is not committed");
         if (Log[Core.Commit].Term != Core.Term)
             Fail($"changes the configuration before its first commit in term {Core.Term}");
+    }
+
+    private bool IsIntact(Member voter) => world.NodeOf(voter.Node).SavedState(shard)?.Incarnation == voter.Incarnation;
+
+    /// <summary>By the voters that its own log names, of which those with a newer log refuse.</summary>
+    private bool CanBeElected(Member candidate)
+    {
+        var own = EndOf(candidate);
+        return own.Configuration.Majority <= own.Configuration.Voters.Where(IsIntact).Select(EndOf)
+            .Count(other => other.Term < own.Term || (other.Term == own.Term && other.Lsn <= own.Lsn));
+
+        SeenRecord EndOf(Member voter) => shard.Replicas[world.NodeOf(voter.Node).Index].Log.Last;
     }
 
     /// <summary>S8: a snapshot holds only committed records and takes none back.</summary>
@@ -297,8 +316,16 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
 
     private void CheckAllKeys()
     {
+        for (int database = 0; database < DatabaseTable.Count; database++)
+        {
+            if (Store.Databases.SpaceOf(database) != Log.Last.Spaces[database]
+                || Store.Databases.CommittedSpaceOf(database) != Log[Store.CommitLsn].Spaces[database])
+                Fail($"has another space for database {database} than its log");
+        }
+
+        var spaces = Enumerable.Range(0, SpaceKeys.Spaces);
         if (CheckKeys(Lsn.None, Store.CommitLsn, committed: true) != Store.Count
-            || CheckKeys(Lsn.None, Log.Last.Lsn, committed: false) != Store.CountWithPending())
+            || CheckKeys(Lsn.None, Log.Last.Lsn, committed: false) != spaces.Sum(Store.CountWithPending))
             Fail("has a key that is not in its log");
     }
 
@@ -308,12 +335,22 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         int count = 0;
         Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount];
         _seenPages.Clear();
+        _seenNumbered.Clear();
         for (var record = Log[through]; record.Lsn > after; record = record.Previous)
         {
-            foreach (var (owner, number, value) in record.Pages)
+            foreach (var (owner, number, value, expiresAt) in record.Pages)
             {
-                if (_seenPages.Add((owner, number)) && !Shows(new PageKey(owner, number).Span, value, 0, 0, committed))
+                if (_seenPages.Add((owner, number)) && !Shows(new PageKey(owner, number).Span, value, expiresAt, 0, committed))
                     Fail($"page {number} of collection {owner} does not have the value of record {record.Lsn}");
+            }
+
+            foreach (var (space, name, _, change) in record.Numbered)
+            {
+                if (!_seenNumbered.Add(change.Key))
+                    continue;
+                count += change.Value is null ? 0 : 1;
+                if (!Shows(_keys.Of(space, [(byte)name]), change.Value, change.ExpiresAt, change.Tag, committed))
+                    Fail($"key {name} of space {space} does not have the value of record {record.Lsn}");
             }
 
             foreach (var (key, value, expiresAt, tag) in record.Changes)
@@ -338,15 +375,24 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         if (!found.Found)
             return true;
         Span<byte> value = stackalloc byte[found.ValueLength(key.Length)];
-        return Store.ReadFromDisk(found.Location, key, value) == ValueReadOutcome.Copied
-            && value.SequenceEqual(expected)
-            && (found.ExpiresAt, found.Tag) == (expiresAt, tag);
+        try
+        {
+            return (found.ExpiresAt, found.Tag) == (expiresAt, tag)
+                && Store.ReadFromDisk(found.Location, key, value) == ValueReadOutcome.Copied && value.SequenceEqual(expected);
+        }
+        catch (WalCorruptException e)
+            when (world.Faults.Damage.Remains(shard, node) || world.Faults.Damage.IsBeingReplaced(node, Store, e.Path))
+        {
+            return true;
+        }
     }
 
     private void CountCoverage(ReplicaCore core)
     {
         var (coverage, first, merged) = (world.Coverage, Store.FirstLsn, Store.Manifest?.MergedThrough ?? Lsn.None);
         coverage.LogsReleased += first > _first ? 1 : 0;
+        if (merged > _merged && world.Faults.Damage.HasStruck && !_isTruncating && Store.CommitLsn == _commit)
+            CheckAllKeys();
         coverage.Merges += merged > _merged ? 1 : 0;
         coverage.Parkings += core.Parked && !_wasParked ? 1 : 0;
         coverage.AppendsRejected += core.Last < _appending.Last ? 1 : 0;

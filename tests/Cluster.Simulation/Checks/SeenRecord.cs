@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Storage;
@@ -11,16 +12,24 @@ namespace Cluster.Simulation.Checks;
 internal sealed record SeenChange(int Key, byte[]? Value, long ExpiresAt, byte Tag);
 
 /// <summary>A put or, without a value, a delete of a page.</summary>
-internal sealed record SeenPage(PageOwner Owner, uint Number, byte[]? Value)
+internal sealed record SeenPage(PageOwner Owner, uint Number, byte[]? Value, long ExpiresAt)
 {
     public bool IsMarker => Number == uint.MaxValue;
+}
+
+/// <summary>A change outside space 0. Its key has a negative number.</summary>
+internal sealed record SeenNumberedKey(int Space, char Name, int Database, SeenChange Change)
+{
+    public static SeenNumberedKey Of(in KeyOperationView operation, byte[]? value) => new(
+        SpaceKeys.SpaceOf(operation.Key), (char)operation.Key[^1], operation.Database,
+        new SeenChange(-BitConverter.ToUInt16(operation.Key[^2..]), value, operation.ExpiresAt, operation.Tag));
 }
 
 /// <summary>A record that some leader has appended. There is one instance per record, so references can be compared.</summary>
 internal sealed class SeenRecord
 {
     /// <summary>The start of every log, at LSN 0.</summary>
-    public SeenRecord(Configuration first) => (Configuration, Previous) = (first, this);
+    public SeenRecord(Configuration first) => (Configuration, Previous, Spaces) = (first, this, [.. Enumerable.Range(0, 16)]);
 
     public SeenRecord(SeenRecord previous, in RecordView record, long now)
     {
@@ -35,12 +44,17 @@ internal sealed class SeenRecord
         for (; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
-            if (PageKey.Is(operation.Key))
-                Pages.Add(new SeenPage(PageOwner.Read(operation.Key[8..]), BitConverter.ToUInt32(operation.Key[^4..]), value));
+            if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry)
+                Entries.Add(entry);
+            else if (SpaceKeys.HasHeader(operation.Key))
+                Numbered.Add(SeenNumberedKey.Of(operation, value));
+            else if (PageKey.Is(operation.Key))
+                Pages.Add(new(PageOwner.Read(operation.Key[8..]), BitConverter.ToUInt32(operation.Key[^4..]), value, operation.ExpiresAt));
             else
                 Changes.Add(new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt, operation.Tag));
         }
 
+        Spaces = Entries.Aggregate(previous.Spaces, static (spaces, entry) => spaces.SetItem(entry.Database, entry.Space));
         ExpiryOffset = Kind == RecordKind.Clock
             ? ClockRecord.Of(new ControlRecord(Kind, Lsn, Term, Timestamp, Payload)).ExpiryOffset
             : previous.ExpiryOffset;
@@ -65,6 +79,9 @@ internal sealed class SeenRecord
     /// <summary>Virtual time. 0 until the record is committed.</summary>
     public long CommittedAt { get; set; }
 
+    /// <summary>Known once the record is committed.</summary>
+    public bool IsEviction { get; set; }
+
     /// <summary>Of the log through this record.</summary>
     public ulong Digest { get; }
 
@@ -80,6 +97,13 @@ internal sealed class SeenRecord
 
     /// <summary>The only change. The simulated clients change several keys in one record only if those are collections.</summary>
     public SeenChange? Change => Changes is [var only] ? only : null;
+
+    public List<SeenNumberedKey> Numbered { get; } = [];
+
+    public List<DatabaseEntry> Entries { get; } = [];
+
+    /// <summary>The space of each database after this record.</summary>
+    public ImmutableArray<int> Spaces { get; }
 
     public List<SeenPage> Pages { get; } = [];
 

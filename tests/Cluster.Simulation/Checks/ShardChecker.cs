@@ -24,7 +24,9 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
     /// <summary>By LSN: the term of the leader that committed the record.</summary>
     private readonly List<Term> _committedIn = [Term.None];
 
+    private readonly EvictionChecker _evictions = new(world);
     private readonly PageChecker _pages = new(world);
+    private readonly FieldChecker _fields = new(world);
     private readonly WriteChecker _writes = new(world);
 
     public RecordPath Committed { get; } = new(shard.Records.Root);
@@ -44,6 +46,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
             _committedIn.Add(before._committedIn[(int)lsn.Value]);
             Sessions.Committed(Committed[lsn]);
             _pages.Committed(Committed[lsn]);
+            _fields.Committed(Committed[lsn], isInherited: true);
+            _evictions.Apply(Committed[lsn]);
             shard.Slots.Apply(Committed[lsn]);
         }
     }
@@ -85,8 +89,12 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         Committed.MoveTo(record);
         _committedIn.Add(replica.Core.Term);
         Sessions.Committed(record);
+        record.IsEviction = _evictions.Check(record);
+        _evictions.Apply(record);
         _writes.Committed(record);
+        _fields.Committed(record);
         _pages.Committed(record);
+        world.Databases.Committed(shard, record);
         shard.Slots.Committed(replica, record);
         if (record.Kind == RecordKind.Topology)
             replica.Node.Placement!.Committed(record.Payload);

@@ -7,10 +7,16 @@ namespace Cluster.Simulation.Checks;
 
 /// <summary>
 /// Checks replication slots against the committed slot table. A creation is confirmed only after its commit. A slot advances only over
-/// records that its holder has. No replica releases a record that a valid slot needs.
+/// records that its holder has. No replica releases a record that a valid slot needs. An invalidation follows an alarm and an
+/// order, and a late order does not hit a slot that has caught up.
 /// </summary>
 internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
 {
+    private readonly HashSet<(string Name, Lsn Created)> _alarmed = [], _ordered = [];
+
+    /// <summary>The restart LSN that the leader of a term has confirmed to the holder of an external slot.</summary>
+    private readonly Dictionary<(Term Term, Lsn Created), Lsn> _confirmed = [];
+
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
 
     /// <summary>By the LSN that created an external slot: the last record that its holder has.</summary>
@@ -19,10 +25,28 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
     /// <summary>An unsafe recovery may lose the record that allowed a release. The log is then missing below this LSN.</summary>
     private Lsn ReleasedBeforeRecovery { get; set; }
 
-    public void Inherit(SlotChecker before, Lsn survivorsLast) =>
+    public void Inherit(SlotChecker before, Lsn survivorsLast)
+    {
+        _ordered.UnionWith(before._ordered);
         (Consumed, ReleasedBeforeRecovery) = (
             before.Consumed.Where(slot => slot.Key <= survivorsLast).ToDictionary(),
             Lsn.Min(before._table.Floor, survivorsLast.Next));
+    }
+
+    public void Alarmed(ReplicationSlot slot) => _alarmed.Add((slot.Name, slot.Created));
+
+    public void Ordered(SimulatedReplica replica, ReplicationSlot slot)
+    {
+        if (!_alarmed.Contains((slot.Name, slot.Created)))
+            world.Fail($"{replica}: is ordered to invalidate slot {slot.Name} before any alarm");
+        _ordered.Add((slot.Name, slot.Created));
+    }
+
+    public void AdvanceConfirmed(SimulatedReplica replica, ReplicationSlot slot)
+    {
+        if (replica.Local.Store.ReplicationSlots.Newest.Find(slot.Name) is { IsValid: true } newest && newest.Created == slot.Created)
+            _confirmed[(replica.Core!.Term, slot.Created)] = slot.Restart;
+    }
 
     public void Apply(SeenRecord record)
     {
@@ -41,7 +65,7 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
             if (before.Find(slot.Name) is not { } old || old.Created != slot.Created)
                 world.Coverage.SlotsCreated++;
             else if (old.IsValid && !slot.IsValid)
-                world.Coverage.SlotsInvalidated++;
+                CheckInvalidation(replica, record, slot);
             else if (slot.Restart > old.Restart)
                 CheckAdvance(replica, record, slot);
         }
@@ -68,6 +92,16 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
         if (_table.Find(slot.Name) is { IsValid: true } now && now.Created == slot.Created
             && after.Next >= Lsn.Max(now.Restart, ReleasedBeforeRecovery))
             world.Fail($"{replica}: has released record {after.Next}, which slot {slot.Name} needs");
+    }
+
+    private void CheckInvalidation(SimulatedReplica replica, SeenRecord record, ReplicationSlot slot)
+    {
+        world.Coverage.SlotsInvalidated++;
+        if (!_ordered.Contains((slot.Name, slot.Created)))
+            world.Fail($"{replica}: record {record.Lsn} invalidates slot {slot.Name} without an order");
+        long held = record.Lsn - Lsn.Max(slot.Restart, _confirmed.GetValueOrDefault((record.Term, slot.Created)));
+        if (slot.Invalidation == SlotInvalidation.HorizonRecords && held <= world.Settings.Slots.Current.Others.Records)
+            world.Fail($"{replica}: record {record.Lsn} invalidates slot {slot.Name}, which holds only {held} records");
     }
 
     private void CheckAdvance(SimulatedReplica replica, SeenRecord record, ReplicationSlot slot)

@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Simulation.Checks;
 
@@ -12,7 +13,7 @@ namespace Cluster.Simulation.Checks;
 internal sealed class WriteChecker(SimulatedWorld world)
 {
     /// <summary>Two leaders may each be off by the permitted skew, plus a measuring error.</summary>
-    private const long EarlyMicrosMax = 3 * ClockChecker.SkewMaxMicros;
+    public const long EarlyMicrosMax = 3 * ClockChecker.SkewMaxMicros;
 
     private readonly HashSet<Operation> _applied = [];
 
@@ -22,14 +23,25 @@ internal sealed class WriteChecker(SimulatedWorld world)
             return;
         if (change.Value is not null)
             Written(record, WriterOf(record));
-        else if (record.Stamp is null)
+        else if (record.Stamp is null && !record.IsEviction)
             Expired(record, key);
+    }
+
+    /// <summary>A register is only ever set, so a large one is its base. The repair of its expiry time writes the head alone.</summary>
+    private static byte[]? ValueOf(SeenRecord put)
+    {
+        if (put.Change!.Tag != StringHead.Tag)
+            return put.Change.Value;
+        var owner = StringHead.Read(put.Change.Value).Owner;
+        while (!put.Lsn.IsNone && !put.Pages.Exists(page => page.Owner == owner))
+            put = put.Previous;
+        return put.Pages.Find(page => page.Owner == owner)?.Value;
     }
 
     private Operation WriterOf(SeenRecord put)
     {
-        var operation = world.Clients.Find(ValueCodec.Decode(KeyWorkload.Register, put.Change!.Value));
-        if (operation?.Key != put.Change.Key)
+        var operation = world.Clients.Find(ValueCodec.Decode(KeyWorkload.Register, ValueOf(put)));
+        if (operation?.Key != put.Change!.Key)
             world.Fail($"record {put.Lsn} gives key {put.Change.Key} a value that no client sent");
         return operation;
     }

@@ -79,6 +79,9 @@ internal sealed class ClientPool
         && Array.TrueForAll(_clients, static client => client.IsServed)
         && Array.TrueForAll(_world.Nodes, static node => node.Process is not { Unanswered.Count: > 0 });
 
+    private bool ExpiresFields =>
+        _world.Options.ExpiresFields ?? (_world.Options.Scenario == Scenario.AllFaults && _world.Options.Seed % 3 == 2);
+
     public void Start()
     {
         _restsUntil = _world.Options.Scenario == Scenario.Transfers ? 5_000_000 : 500_000;
@@ -149,6 +152,8 @@ internal sealed class ClientPool
                 operation.LivesFor = _random.Between(10_000, _random.Chance(0.5) ? 200_000 : 5_000_000);
         }
 
+        if (ExpiresFields && key.Workload == KeyWorkload.Hash && _random.Chance(0.7))
+            operation.LivesFor = _random.Between(10_000, _random.Chance(0.7) ? 400_000 : 5_000_000);
         key.Add(operation);
         return operation;
     }
@@ -230,11 +235,14 @@ internal sealed class ClientPool
             return Outcome.Unknown;
         if (error.StartsWith("ERR the command was stopped", StringComparison.Ordinal))
             return Outcome.Rejected;
+        if (error.EndsWith(MemoryRules.Full, StringComparison.Ordinal) && _world.Settings.Limit.Policy.IsVolatile)
+            return Outcome.Rejected;
         if (_world.Options.Scenario == Scenario.Transfers
             || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP"))
             _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
         _world.Coverage.SessionGaps += code == "SESSIONGAP" ? 1 : 0;
         _world.Coverage.PoliciesImpossible += code == "NOREPLICAS" ? 1 : 0;
+        _world.Coverage.WritesForAbsentRejected += error.StartsWith("NOREPLICAS all", StringComparison.Ordinal) ? 1 : 0;
         return code == "UNKNOWN" && _world.Options.SeamBug != SeamBug.RetryableErrorForAppended ? Outcome.Unknown : Outcome.Rejected;
     }
 
@@ -256,7 +264,7 @@ internal sealed class ClientPool
             SendBlocking(process, _keys[_random.Below(_world.DataShards) * KeysPerShard + (int)KeyWorkload.Queue]);
         if (_random.Chance(0.1))
             SendCombined(process, _random.Below(_world.DataShards));
-        if (_random.Chance(0.015))
+        if (_random.Chance(ExpiresFields ? 0.05 : 0.015))
             SendBulk(process, _random.Pick(_bulkKeys));
         var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
         operation.ValueBytes = (int)_random.Between(300, 1_300);
@@ -315,7 +323,11 @@ internal sealed class ClientPool
     private void SendBulk(NodeProcess process, HistoryKey key)
     {
         var batch = CommandBatch.Rent();
-        CollectionCodec.AddBulk(batch, key.Key, (int)_random.Between(20, 40), _random.Around(300_000) + 1);
+        var (elements, livesFor) = ((int)_random.Between(20, 40), _random.Around(300_000) + 1);
+        if (ExpiresFields && key.Workload == KeyWorkload.Hash)
+            CollectionCodec.AddBulkFields(batch, key.Key, elements, livesFor);
+        else
+            CollectionCodec.AddBulk(batch, key.Key, elements, livesFor);
         new ClientBatch(_world, new Connection(_world, process), key.Shard, batch, static _ => { }).Send();
     }
 
@@ -340,6 +352,8 @@ internal sealed class ClientPool
         if (workload >= KeyWorkload.Queue)
         {
             workload = (KeyWorkload)_random.Between((int)KeyWorkload.Queue, (int)KeyWorkload.SortedSet);
+            if (ExpiresFields && _random.Chance(0.6))
+                workload = KeyWorkload.Hash;
             // A script may use only keys that hash to its shard, so other numbers are left out.
             while (HashSlot.ToShard(HashSlot.Of(BitConverter.GetBytes(History.Count)), _world.DataShards) != shard)
                 History.Add(new HistoryKey(shard, History.Count, workload));

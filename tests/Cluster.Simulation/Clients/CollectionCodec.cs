@@ -40,8 +40,6 @@ internal static class CollectionCodec
         return entry[2][2]
         """;
 
-    private static readonly CommandIndex<DataCommand> Commands = new(DataCommands.All);
-
     /// <summary>Returns the index of the operation's reply.</summary>
     public static int Add(CommandBatch batch, Operation operation)
     {
@@ -55,6 +53,8 @@ internal static class CollectionCodec
             (OperationKind.Get, KeyWorkload.SortedSet) => Call(batch, "ZRANGE", key, "0", "-1"),
             (OperationKind.Get, _) => Call(batch, "XRANGE", key, "-", "+"),
             (OperationKind.Push, KeyWorkload.Queue) => Call(batch, "RPUSH", key, element),
+            (OperationKind.Push, KeyWorkload.Hash) when operation.LivesFor > 0 =>
+                Call(batch, "HSETEX", key, "PX", $"{operation.LivesFor / 1000}", "FIELDS", "1", number, element),
             (OperationKind.Push, KeyWorkload.Hash) => Call(batch, "HSET", key, number, element),
             (OperationKind.Push, KeyWorkload.Set) => Call(batch, "SADD", key, element),
             (OperationKind.Push, KeyWorkload.SortedSet) => Call(batch, "ZADD", key, number, element),
@@ -82,6 +82,14 @@ internal static class CollectionCodec
         batch.AddWithNumber(CommandKind.Expire, MemoryMarshal.AsBytes<int>([key]), -livesFor);
     }
 
+    /// <summary>Like <see cref="AddBulk"/>: one field that stays, and more at one time than a round of the sweep removes.</summary>
+    public static void AddBulkFields(CommandBatch batch, int key, int fields, long livesFor)
+    {
+        var pairs = Enumerable.Range(1, fields).SelectMany(static field => (string[])[$"{-field:D1000}", "v"]);
+        Call(batch, "HSET", KeyOf(key), "stays", "v");
+        Call(batch, ["HSETEX", KeyOf(key), "PX", $"{1 + livesFor / 1000}", "FIELDS", $"{fields}", .. pairs]);
+    }
+
     public static long ResultOf(CommandBatch batch, int index, Operation operation)
     {
         string reply = Encoding.Latin1.GetString(batch.ReplyBytes(index));
@@ -104,11 +112,11 @@ internal static class CollectionCodec
             ? value
             : Damaged;
 
-    private static int Call(CommandBatch batch, params string[] command)
+    public static int Call(CommandBatch batch, params string[] command)
     {
         var list = new ArgumentList();
         foreach (string argument in command)
             list.Add(Encoding.Latin1.GetBytes(argument));
-        return batch.AddCall(list.Arguments, Commands.Find(list.Arguments[0])!.IsWrite, protocol: 2);
+        return batch.AddCall(list.Arguments, DataCommands.Find(list.Arguments[0])!.IsWrite, protocol: 2);
     }
 }

@@ -61,6 +61,16 @@ internal sealed class HistoryKey(int shard, int key, KeyWorkload workload)
         operation.Complete(Outcome.Ok, 0, committedAt);
     }
 
+    /// <summary>The keys of background writes have no history.</summary>
+    public void Evicted(long appendedAt, long committedAt)
+    {
+        if (Operations.Count == 0)
+            return;
+        var operation = new Operation(0, OperationKind.Delete, this, 0, appendedAt);
+        Add(operation);
+        operation.Complete(Outcome.Ok, 1, committedAt);
+    }
+
     public OperationKind DrawKind(SimulationRandom random) => (workload, random.Below(10)) switch
     {
         (_, < 3) => OperationKind.Get,

@@ -20,7 +20,7 @@ internal enum OperationKind : byte
     /// <summary>Takes the first element of a collection.</summary>
     Pop,
 
-    /// <summary>A compare-and-delete by the leader. No client issues it.</summary>
+    /// <summary>A compare-and-delete by the leader, or its removal of a field. No client issues it.</summary>
     Expire,
 }
 

@@ -65,6 +65,8 @@ internal sealed class SlotHolder(SimulatedWorld world, SimulationRandom random, 
         {
             if (reply is SlotAnswer { Verdict: SlotVerdict.Invalidated or SlotVerdict.NoSuchSlot })
                 _slot = null;
+            else if (reply is SlotAnswer { Verdict: SlotVerdict.Done, Slot: { } advanced })
+                shard.Slots.AdvanceConfirmed(replica, advanced);
         });
     }
 

@@ -16,6 +16,8 @@ internal static class ValueModel
         OperationKind.Delete => (0, state != 0 ? 1 : 0),
         OperationKind.SetIfAbsent => state == 0 ? (operation.Value, 1) : (state, 0),
         OperationKind.CompareAndSet => state == operation.Expected ? (operation.Value, 1) : (state, 0),
+        OperationKind.Expire when operation.History.IsCollection =>
+            (operation.History.States.NumberOf([.. operation.History.States[state].Except([operation.Expected])]), 0),
         OperationKind.Expire => (state == operation.Expected ? 0 : state, 0),
         OperationKind.Increment => (state + 1, state + 1),
         OperationKind.Push => (

@@ -16,6 +16,7 @@ public sealed class AcknowledgementWeakPointTests
 
     /// <summary>A voter's commit LSN may be outdated: its copy may have committed later records.</summary>
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void A_voter_rejects_a_shorter_log_even_beyond_its_known_commit_LSN()
     {
         var voter = new TestReplica(TestReplica.Voters(3), 1, TestReplica.Timeline((1, 1)), new Lsn(10), commit: new Lsn(4));
@@ -29,6 +30,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G7")]
     public void A_leader_whose_disk_has_failed_sends_and_commits_nothing_more()
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0)).Lead().Append(1);
@@ -50,6 +52,7 @@ public sealed class AcknowledgementWeakPointTests
     [InlineData("of an older term")]
     [InlineData("of a record of another term")]
     [InlineData("above the head")]
+    [Trait("Guarantee", "G13")]
     public void An_invalid_acknowledgement_releases_no_write(string which)
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0, TestReplica.Timeline((1, 1)), new Lsn(3))).Lead().Append(1);
@@ -77,6 +80,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void Records_that_a_replica_has_only_applied_do_not_count_as_durable()
     {
         TestReplica leader = Regional(new TestReplica(TestReplica.Voters(3), 0)).Lead().Append(4);
@@ -88,6 +92,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void A_new_learner_counts_for_no_policy()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(2), 0).LeadHeard();
@@ -107,6 +112,7 @@ public sealed class AcknowledgementWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G1"), Trait("Guarantee", "G13")]
     public void A_new_leader_counts_only_copies_acknowledged_in_its_term()
     {
         TestReplica leader =

@@ -58,6 +58,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void A_longer_log_of_an_older_term_gets_no_vote()
     {
         TestReplica voter = Rested(new TestReplica(Three, 1, TestReplica.Timeline((1, 1), (2, 5)), new Lsn(5)));

@@ -16,6 +16,7 @@ public sealed class FollowerWeakPointTests
     [InlineData(0)]
     [InlineData(3)]
     [InlineData(1007)]
+    [Trait("Guarantee", "G23")]
     public void A_restarted_replica_pulls_from_the_end_of_its_log(long last)
     {
         TestReplica replica = Following(1, last);
@@ -28,6 +29,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void Records_are_acknowledged_as_soon_as_they_are_flushed()
     {
         TestReplica replica = Following(1, 0);
@@ -38,6 +40,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void Records_from_a_deposed_leader_are_ignored()
     {
         TestReplica replica = Following(5, 3);
@@ -57,6 +60,7 @@ public sealed class FollowerWeakPointTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Guarantee", "G22")]
     public void A_replica_follows_the_next_leader_after_a_resignation(bool sameNode)
     {
         TestReplica replica = Following(1, 3);
@@ -70,6 +74,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void A_resignation_starts_an_election_without_a_full_timeout()
     {
         TestReplica replica = Following(1, 3);
@@ -80,6 +85,7 @@ public sealed class FollowerWeakPointTests
 
     /// <summary>The highest position ever seen says nothing of what lies before it.</summary>
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void Records_after_a_gap_are_ignored_and_the_gap_is_pulled_again()
     {
         TestReplica replica = Following(1, 3);
@@ -91,6 +97,7 @@ public sealed class FollowerWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void An_unanswered_pull_is_repeated_and_then_an_election_starts()
     {
         TestReplica replica = Following(1, 3);
@@ -103,6 +110,7 @@ public sealed class FollowerWeakPointTests
 
     /// <summary>Skipping a failed append would leave a gap.</summary>
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void A_record_that_could_not_be_appended_is_pulled_again()
     {
         TestReplica replica = Following(1, 3);

@@ -23,6 +23,7 @@ public sealed class IncarnationTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void A_replica_in_doubt_neither_votes_nor_campaigns_nor_acknowledges()
     {
         TestReplica doubtful = Doubtful();
@@ -122,36 +123,20 @@ public sealed class IncarnationTests
     }
 
     [Fact]
-    public void A_majority_in_doubt_is_reported_once()
+    public void A_replica_that_continues_alone_uses_a_new_term_and_new_incarnations()
     {
-        TestReplica doubtful = Doubtful();
-        doubtful.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = doubtful.Last<VoteRequest>();
-        Assert.True(question.PreVote);
-        Assert.Empty(doubtful.Of(EffectKind.MajorityDoubtful));
-        var reply = new VoteReply { PreVote = true, Term = new Term(1), Incarnation = -1, Round = question.Round, Doubtful = true };
-        doubtful.Do(core => core.Receive(Two, reply, doubtful.Now));
-        Assert.Single(doubtful.Of(EffectKind.MajorityDoubtful));
-        doubtful.Do(core => core.Receive(Two, reply, doubtful.Now));
-        Assert.Empty(doubtful.Of(EffectKind.MajorityDoubtful));
-    }
-
-    [Fact]
-    public void A_candidate_learns_that_the_others_are_in_doubt()
-    {
-        var candidate = new TestReplica(Three, 0);
-        candidate.TickAfter(3 * TestReplica.ElectionTimeout);
-        VoteRequest question = candidate.Last<VoteRequest>();
-        var reply = new VoteReply { PreVote = true, Incarnation = -1, Round = question.Round, Doubtful = true };
-        candidate.Do(core => core.Receive(One, reply, candidate.Now));
-        Assert.Empty(candidate.Of(EffectKind.MajorityDoubtful));
-        candidate.Do(core => core.Receive(Two, reply, candidate.Now));
-        Assert.Single(candidate.Of(EffectKind.MajorityDoubtful));
+        TestReplica replica = Doubtful().TickAfter(3 * TestReplica.ElectionTimeout);
+        replica.Do(core => core.ContinueAlone(new Term(7), highestIncarnation: 4, replica.Now));
+        replica.Do(core => core.FlushedThrough(core.Last, replica.Now));
+        Assert.Equal(new Term(8), replica.Core.Term);
+        Assert.Equal(new Member(One, 5), Assert.Single(replica.Core.CommittedConfiguration.Voters));
+        Assert.Equal([6L, 7L], replica.Core.Configuration.Learners.Select(learner => learner.Incarnation).Order());
+        Assert.Equal(2, replica.Core.Configuration.Promoting);
     }
 
     /// <summary>
     /// The limit of R9. Only node 1 has the record that removes node 2. Node 0, the other remaining voter, has lost its folder. The record
-    /// may have been committed, so no replica may lead without it.
+    /// may have been committed, so no election may pass it over. That case is left to a roll call.
     /// </summary>
     [Fact]
     public void A_folder_lost_during_a_change_of_voters_is_not_made_up_for_by_the_voter_that_was_removed()
@@ -165,7 +150,6 @@ public sealed class IncarnationTests
         var empty = new VoteReply { PreVote = true, Term = new Term(4), Incarnation = -1, Round = question.Round, Doubtful = true };
         holder.Do(core => core.Receive(Two, granted, holder.Now));
         holder.Do(core => core.Receive(TestReplica.Id(0), empty, holder.Now));
-        Assert.Single(holder.Of(EffectKind.MajorityDoubtful)); // The shard is blocked and reports it.
         Assert.Equal(ReplicaRole.PreCandidate, holder.Core.Role);
         holder.Do(core => core.Receive(Two, TestMessages.VoteRequest(5, 11, 1, preVote: true), holder.Now));
         Assert.False(holder.Last<VoteReply>().Granted);

@@ -11,6 +11,7 @@ public sealed class LeaderTests
     private static readonly Guid Two = TestReplica.Id(2);
 
     [Fact]
+    [Trait("Guarantee", "G7")]
     public void A_leader_does_not_count_itself_before_its_own_flush()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(2), 0).Elect();
@@ -38,6 +39,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G1")]
     public void Records_of_an_older_term_are_not_committed_by_counting()
     {
         // The log ends with records of term 1; the no-op of the new term is 4.
@@ -50,6 +52,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void Acks_of_strangers_and_of_what_is_not_ours_count_for_nothing()
     {
         TestReplica leader = Flushed(new TestReplica(Three, 0, TestReplica.Timeline((1, 1)), new Lsn(3)).Elect());
@@ -62,6 +65,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void A_learner_does_not_count()
     {
         var configuration = new Configuration(Lsn.None, [new Member(TestReplica.Id(0), 1), new Member(One, 1)], [new Member(Two, 1)]);
@@ -71,6 +75,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void A_member_that_has_not_responded_counts_as_empty()
     {
         TestReplica leader = Flushed(new TestReplica(Three, 0).Elect());
@@ -78,6 +83,7 @@ public sealed class LeaderTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void An_unregistered_replica_gets_no_records()
     {
         TestReplica leader = new TestReplica(Three, 0).Elect();

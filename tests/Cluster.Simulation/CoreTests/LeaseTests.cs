@@ -20,6 +20,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G16")]
     public void The_lease_counts_from_the_sending_of_what_was_echoed_not_from_its_return()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0, settings: Lease).Lead();
@@ -34,6 +35,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G16")]
     public void The_lease_ends_before_a_voter_with_a_faster_clock_may_vote_again() =>
         Assert.Equal(900_000, Lease.LeaseMicros);
 
@@ -52,6 +54,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G16")]
     public void An_echo_of_a_minority_is_no_lease()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0, settings: Lease).Lead();
@@ -77,6 +80,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G16")]
     public void No_read_rests_on_the_lease_once_TimeoutNow_was_sent_even_if_the_transfer_fails()
     {
         TestReplica leader = Leased();
@@ -112,6 +116,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G16")]
     public void Without_the_setting_every_read_takes_a_round()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).Lead();

@@ -21,6 +21,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G26")]
     public void A_second_change_waits_for_the_commit_of_the_first()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0).LeadHeard();
@@ -67,6 +68,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G26")]
     public void A_newcomer_is_a_learner_in_an_incarnation_that_was_never_used()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();
@@ -121,6 +123,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G14")]
     public void Copies_at_a_new_voter_answer_no_ack_n_while_the_old_ones_may_elect_without_it()
     {
         TestReplica leader = new TestReplica(Three, 0).LeadHeard();

@@ -22,6 +22,7 @@ public sealed class PolicyTests
     [InlineData(5, 10, "10 1 1 1", "local 10 ack1 10 ack2 1 quorum 1 all 1")]
     [InlineData(5, 10, "10 9 8 7", "local 10 ack1 10 ack2 9 quorum 9 all 7")]
     [InlineData(2, 3, "10", "local 3 ack1 3 quorum 3 all 3")]
+    [Trait("Guarantee", "G12")]
     public void Each_policy_reaches_what_its_copies_hold(int voters, long flushed, string acks, string expected)
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(voters), 0).Lead().Append(9);
@@ -38,6 +39,7 @@ public sealed class PolicyTests
     /// Two of four copies meet every majority of the four. They miss one of the three that an earlier leader may count on.
     /// </summary>
     [Fact]
+    [Trait("Guarantee", "G14")]
     public void Ack_n_waits_until_the_no_op_of_a_new_leader_is_committed()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(4), 0).Elect().Append(1);
@@ -49,6 +51,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G12")]
     public void A_region_counts_once_and_the_leaders_own_only_when_it_has_flushed()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0).Lead().Append(9);
@@ -64,6 +67,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G12")]
     public void The_leaders_region_holds_nothing_that_it_has_not_flushed()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).Lead().Append(1);
@@ -88,6 +92,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G30")]
     public void A_waiter_whose_policy_a_new_configuration_cannot_fulfil_is_given_back()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard().Append(1);
@@ -118,6 +123,7 @@ public sealed class PolicyTests
     [InlineData(7, 2, false)]
     [InlineData(7, 3, true)]
     [InlineData(2, 1, true)]
+    [Trait("Guarantee", "G14")]
     public void Ack_n_survives_a_failover_only_if_its_copies_meet_every_majority(int voters, int others, bool survives)
     {
         Assert.Equal(survives, !ShardChecker.MayLose(WritePolicy.AckN(others), voters));
@@ -126,6 +132,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G3")]
     public void A_conditional_write_under_ack_n_waits_for_what_it_saw_for_its_copies_and_for_the_leadership()
     {
         var queue = new ReleaseQueue<int>();
@@ -143,6 +150,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G2")]
     public void A_blind_write_under_ack_n_waits_for_its_copies_only_and_under_all_for_its_commit_too()
     {
         var queue = new ReleaseQueue<int>();
@@ -161,6 +169,7 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G5")]
     public void Waiters_of_a_policy_leave_in_LSN_order_and_the_steady_path_allocates_nothing()
     {
         var waiters = new PolicyWaiters<long>();

@@ -11,6 +11,7 @@ public sealed class ReleaseQueueTests
     private readonly ReleaseQueue<int> _queue = new();
 
     [Fact]
+    [Trait("Guarantee", "G2")]
     public void A_blind_write_waits_for_its_commit_under_quorum_and_for_the_own_disk_under_local()
     {
         _queue.Add(1, ReplyDependency.BlindWrite(new Lsn(5), CommitPolicy.Quorum));
@@ -25,6 +26,7 @@ public sealed class ReleaseQueueTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G3")]
     public void A_failed_condition_waits_for_what_it_saw_and_then_for_a_round()
     {
         _queue.Add(1, ReplyDependency.Look(new Lsn(5)));
@@ -40,6 +42,7 @@ public sealed class ReleaseQueueTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G3")]
     public void A_conditional_write_under_local_waits_for_all_three()
     {
         _queue.Add(1, ReplyDependency.Write(new Lsn(8), new Lsn(5), CommitPolicy.Local));

@@ -10,6 +10,7 @@ public sealed class ReplicaTests
     private static readonly Guid Leader = TestReplica.Id(0);
 
     [Fact]
+    [Trait("Guarantee", "G22")]
     public void A_late_answer_is_not_applied_after_the_log_has_changed()
     {
         TestReplica replica = Following(5, TestReplica.Timeline((1, 1)), new Lsn(3));
@@ -24,6 +25,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void An_answer_that_comes_twice_is_applied_once()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
@@ -85,6 +87,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G13")]
     public void An_ack_never_exceeds_what_is_flushed()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
@@ -116,6 +119,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void Refused_records_are_pulled_again_later()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);
@@ -196,6 +200,7 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void A_released_position_requests_one_resync_per_leader()
     {
         TestReplica replica = Following(1, new TermTable(), Lsn.None);

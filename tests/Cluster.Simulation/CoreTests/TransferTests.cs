@@ -11,6 +11,7 @@ public sealed class TransferTests
     private static readonly Guid Two = TestReplica.Id(2);
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void A_transfer_waits_until_the_target_has_everything_durable()
     {
         TestReplica leader = Heard().Append(2);
@@ -34,6 +35,7 @@ public sealed class TransferTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void Writers_wait_only_once_the_target_is_close_behind()
     {
         TestReplica leader = Heard().Append(2);
@@ -52,6 +54,7 @@ public sealed class TransferTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void A_target_that_does_not_catch_up_holds_no_writer_up()
     {
         TestReplica leader = Heard().Append(2);
@@ -85,6 +88,7 @@ public sealed class TransferTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void What_is_not_committed_in_half_the_time_is_not_waited_for()
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0).Lead();
@@ -98,6 +102,7 @@ public sealed class TransferTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G25")]
     public void A_transfer_that_takes_too_long_is_given_up_and_the_leader_continues()
     {
         TestReplica leader = Heard().Append(1);

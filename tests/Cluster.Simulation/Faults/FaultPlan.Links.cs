@@ -2,7 +2,7 @@ using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Faults;
 
-// Partitions, in one or both directions.
+// Partitions, in one or both directions, and links of little bandwidth.
 internal sealed partial class FaultPlan
 {
     private void Isolate(SimulatedNode node, bool inward, bool outward, long? micros = null)
@@ -20,6 +20,14 @@ internal sealed partial class FaultPlan
         int side = random.Below(1 << Nodes.Length);
         world.Trace($"the network splits: {side:b}");
         Block(random.Between(500_000, 6_000_000), (from, to) => ((side >> from) & 1) != ((side >> to) & 1));
+    }
+
+    private void Narrow(SimulatedNode node)
+    {
+        long rate = random.Between(1_000, 4_000) << random.Below(6);
+        world.Coverage.NarrowLinks++;
+        world.Trace(node, $"its links carry {rate} bytes per second");
+        world.Network.Limit(node.Index, rate, Math.Min(world.Loop.Now + random.Between(1_000_000, 8_000_000), world.Options.FaultMicros));
     }
 
     private void BlockOneLink()

@@ -73,11 +73,11 @@ internal sealed partial class FaultPlan
             Later(random.Around(random.Chance(0.5) ? 500 : 500_000), ChangeMembers);
     }
 
-    /// <summary>Not while a voter has lost its folder: the remaining voters might never form a majority again.</summary>
+    /// <summary>Not while files are damaged: that voter may have the last good copy. Sometimes a folder is lost meanwhile.</summary>
     private void RemoveVoter(SimulatedReplica leader)
     {
         if (leader is not { Process.IsAlive: true, Shard.Id: not ShardId.Meta, Core.Configuration: { Voters.Length: > 2 } members }
-            || !AreVotersIntact(leader.Shard, members))
+            || IsDamaged(leader.Shard))
             return;
         _unansweredRemovals++;
         Order(leader, CommandKind.RemoveVoter, random.Pick(members.Voters.AsSpan()).Node, succeeded =>
@@ -86,6 +86,10 @@ internal sealed partial class FaultPlan
             if (!succeeded)
                 _removalPendingUntil = world.Loop.Now + 6_000_000;
         });
+        if (!random.Chance(0.2))
+            return;
+        Later(random.Around(500), () => Isolate(leader.Node, inward: true, outward: true));
+        Later(random.Around(1_000_000), LoseFolder);
     }
 
     private void Order(SimulatedReplica replica, CommandKind kind, Guid node, Action<bool>? done = null)
@@ -101,17 +105,15 @@ internal sealed partial class FaultPlan
     }
 
     /// <summary>
-    /// Deletes a voter's folder while its node is down. The shard must be able to survive that. So all other voters are intact, and
-    /// no log holds an uncommitted change that could leave them without a majority.
+    /// Deletes a voter's folder while its node is down. Another copy of every committed record must be left. So no other replica is in
+    /// doubt or damaged, and no log makes one replica the only voter.
     /// </summary>
     private void LoseFolder()
     {
         var shard = random.Pick(world.Shards);
         var members = shard.CommittedConfiguration;
-        if (members.Voters.Length < 3 || !members.Learners.IsEmpty || shard.Leader is null || !AreVotersIntact(shard, members)
-            || _unansweredRemovals > 0 || world.Loop.Now < _removalPendingUntil || world.Placement?.MayLeaveTwoVoters(shard) == true
-            || shard.Replicas.Any(replica => replica.IsTruncating)
-            || shard.Replicas.Any(replica => !shard.Checker.Committed.Contains(replica.Log[replica.Log.Last.Configuration.Lsn])))
+        if (!AreVotersIntact(shard, members) || IsDamaged(shard) || members.Voters.Length < 2
+            || shard.Replicas.Any(replica => replica.Log.Last.Configuration.Voters.Length < 2) || CountInDoubt(shard) > 0)
             return;
         var node = world.NodeOf(random.Pick(members.Voters.AsSpan()).Node);
         world.Coverage.FoldersLost++;
@@ -122,8 +124,36 @@ internal sealed partial class FaultPlan
         shard.Replicas[node.Index].FolderDeleted();
     }
 
-    public bool AreVotersIntact(ShardGroup shard, Configuration members) => members.Voters.All(voter => IsIntact(shard, voter));
+    /// <summary>Sometimes the nodes restart before they have noticed, and so have no block checksums.</summary>
+    private void DamageFiles()
+    {
+        var shard = random.Pick(world.Shards);
+        if (MayBeDamaged(shard) && Damage.Strike(shard) is var hit && random.Chance(0.3))
+            hit.ForEach(node => Crash(node));
+    }
+
+    private bool MayBeDamaged(ShardGroup shard)
+    {
+        var members = shard.CommittedConfiguration;
+        return !(members.Voters.Length < 3 || !members.Learners.IsEmpty || shard.Leader is null || !AreVotersIntact(shard, members)
+            || _unansweredRemovals > 0 || world.Loop.Now < _removalPendingUntil || world.Placement?.MayLeaveTwoVoters(shard) == true
+            || shard.Replicas.Any(replica => replica.IsTruncating)
+            || shard.Replicas.Any(replica => !shard.Checker.Committed.Contains(replica.Log[replica.Log.Last.Configuration.Lsn])));
+    }
+
+    public bool IsDamaged(ShardGroup shard) => Nodes.Any(node => Damage.Remains(shard, node));
+
+    /// <summary>After a second loss, or on the way to a single replica, no node can know that a copy is complete.</summary>
+    public bool MayNeedOperator(ShardGroup shard) =>
+        CountInDoubt(shard) > 1 || Nodes.Any(node => node.Topology?.PlacementOf(shard.Id).Length == 1);
+
+    /// <summary>Replicas that have lost their folder, or have one that does not count.</summary>
+    private int CountInDoubt(ShardGroup shard) =>
+        Nodes.Count(node => node.SavedState(shard) is { } saved && (node.HasFolder(shard) ? saved.Incarnation < 0 : saved.Incarnation > 0));
+
+    private bool AreVotersIntact(ShardGroup shard, Configuration members) => members.Voters.All(voter => IsIntact(shard, voter));
 
     private bool IsIntact(ShardGroup shard, Member voter) =>
-        world.NodeOf(voter.Node) is var node && node.HasFolder(shard) && node.SavedState(shard)?.Incarnation == voter.Incarnation;
+        world.NodeOf(voter.Node) is var node && node.HasFolder(shard) && node.SavedState(shard)?.Incarnation == voter.Incarnation
+        && !Damage.Remains(shard, node);
 }

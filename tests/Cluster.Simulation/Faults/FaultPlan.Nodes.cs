@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Faults;
@@ -87,6 +88,8 @@ internal sealed partial class FaultPlan
         node.Process?.Publish(NodeLeaves.Instance);
         foreach (var replica in node.Replicas)
             replica.Ask(TransferBeforeLeaving.Instance);
+        foreach (var other in Nodes.Where(static other => other.Placement is not null))
+            other.Process?.Gossip.Tell(node, MemberChange.Leaving);
         world.Loop.After(Math.Min(random.Between(10_000, 1_200_000), world.Options.FaultMicros - world.Loop.Now), () =>
         {
             if (node.Process is { IsPaused: false } process)

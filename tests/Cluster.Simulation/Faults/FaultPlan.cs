@@ -11,6 +11,8 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
     private bool _isWild;
     private long? _endedAt;
 
+    public DiskDamage Damage => field ??= new(world, new SimulationRandom(world.Options.Seed));
+
     public bool IsActive => _endedAt is null;
 
     /// <summary>The time since the faults stopped, or 0.</summary>
@@ -74,6 +76,8 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
         });
         if (world.Options.Recovers ?? random.Chance(0.1))
             PlanRecovery(duration);
+        else if (world.Settings.DamagesFiles)
+            Later(3_000_000, () => Repeat(DamageFiles));
         if (world.Options.Seed % 3 == 0)
         {
             world.Coverage.SeedsWithClockFaults++;
@@ -103,7 +107,7 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
     private void Strike()
     {
         var victim = Victim();
-        Action fault = random.Below(34) switch
+        Action fault = random.Below(36) switch
         {
             0 or 1 => () => Crash(victim),
             2 or 3 => () => victim.Disk.OperationsUntilCrash = (int)random.Between(1, 40),
@@ -112,6 +116,7 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
             7 => () => Isolate(victim, inward: true, outward: false),
             8 => () => Isolate(victim, inward: false, outward: true),
             9 => BlockOneLink,
+            34 or 35 => () => Narrow(victim),
             10 => SplitInTwo,
             11 => () => Pause(victim, random.Between(50_000, 4_000_000)),
             12 or 13 => () => SlowDisk(victim),

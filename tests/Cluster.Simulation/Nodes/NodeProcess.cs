@@ -5,6 +5,7 @@ using Cluster.Actors.Time;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -22,6 +23,7 @@ internal sealed class NodeProcess
     private readonly NodeTransfers _transfers;
     private readonly List<SimulationEvent> _postponed = [];
     private (bool Agreed, bool Wrong, long Epoch) _clockState;
+    private SimulatedSlotManager _slots = null!;
     private bool _isPaused;
 
     public NodeProcess(SimulatedWorld world, SimulatedNode node)
@@ -31,11 +33,13 @@ internal sealed class NodeProcess
         _threads = new DiskThreads(world, this);
         // The cache is so small that it both hits and evicts.
         var cache = new Cluster.Storage.Keys.CollectionCache(8 << 10, 32 << 10);
-        var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache };
+        var scrub = world.Settings.DamagesFiles ? new Scrub(node.Clock, 1 << 20, TimeSpan.FromSeconds(3)) : null;
+        var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache, Scrub = scrub };
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
         _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment)));
         Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);
         _directory = new ShardDirectory(world.DataShards);
+        _directory.Shares.Limit = world.Settings.Limit;
         _ticker = new ShardTicker(node.Clock, world.Settings.Shards.TickInterval);
         _transfers = new NodeTransfers(node.Clock, _threads);
         Clocks = StartClocks();
@@ -53,6 +57,8 @@ internal sealed class NodeProcess
 
     public SimulatedLinks Links { get; private set; } = null!;
 
+    public SimulatedGossip Gossip { get; private set; } = null!;
+
     public SimulatedReplica[] Replicas { get; private set; } = [];
 
     /// <summary>Batches that clients have sent to this process and that have no reply yet.</summary>
@@ -65,6 +71,8 @@ internal sealed class NodeProcess
     public void StartActors()
     {
         Links = new SimulatedLinks(_world, this);
+        Gossip = new SimulatedGossip(_world, Node);
+        _slots = new SimulatedSlotManager(_world, this, _directory);
         var services = new ShardServices
         {
             NodeId = Node.Id,
@@ -146,10 +154,13 @@ internal sealed class NodeProcess
 
     public void PublishPlacement()
     {
-        if (Node.Topology is not { } topology)
-            return;
+        Guid[] nodes = [.. _world.Nodes.Where(node => node.Lineage == Node.Lineage).Select(node => node.Id)];
+        var roster = new Roster([.. nodes], nodes, node => SimulatedWorld.NameOf(node));
         foreach (var replica in Replicas)
-            replica.Post(new ShardPlacement(topology.PlacementOf(replica.Shard.Id), _world.Regions));
+        {
+            var placed = Node.Topology?.PlacementOf(replica.Shard.Id) ?? [];
+            replica.Post(new ShardPlacement(placed, _world.Regions) { Roster = roster, Marks = Node.Topology?.Life?.Marks ?? [] });
+        }
     }
 
     public void NoteClockChanges()
@@ -199,7 +210,7 @@ internal sealed class NodeProcess
         return clocks;
     }
 
-    /// <summary>The periodic work of the clock keeper, the topology actor and the links.</summary>
+    /// <summary>The periodic work of the clock keeper, the topology actor, the slot manager and the links.</summary>
     private void Tick()
     {
         Clocks.Tick();
@@ -207,6 +218,7 @@ internal sealed class NodeProcess
         _world.Clocks.Check(this);
         Node.SavedClock = Clocks.State(Node.Disk.BootId) ?? Node.SavedClock;
         Node.Placement?.Tick(Replicas[^1]);
+        _slots.Tick();
         Links.Tick();
         foreach (var replica in Replicas)
         {

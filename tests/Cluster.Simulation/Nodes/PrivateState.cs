@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Storage;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
 
@@ -22,6 +23,15 @@ internal static class PrivateState
     /// <summary>The end of the back-off after a storage failure, in monotonic µs.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_nextAttemptAt")]
     public static extern ref long ReopensAt(ShardHost host);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_next")]
+    public static extern ref long NextOf(DataMeter meter);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<watched>P")]
+    public static extern ref WatchedKeys WatchesOf(Evictor evictor);
+
+    public static bool IsLost(ShardHost host) =>
+        $"{typeof(ShardHost).GetField("_phase", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(host)}" == "Lost";
 
     /// <summary>Returns the native blocks of a crashed log to their pool. Their finalizers would be much slower.</summary>
     public static void FreeBuffer(ShardLog log)

@@ -48,6 +48,7 @@ internal sealed class SimulatedLinks : IShardPeers
             writer.Clear();
             var packet = PacketTo(link);
             (packet.Shard, packet.Kind, packet.Body) = (replica.Shard.Index, PeerItem.Write(message, writer), writer.ToArray());
+            packet.IsData = !LinkPort.IsUrgent(message);
             _world.Network.Send(packet);
         }
 

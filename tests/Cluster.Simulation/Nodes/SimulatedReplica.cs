@@ -78,18 +78,27 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         Host.Stop();
     }
 
-    public void Info(string text) => _world.Trace(this, $"{text}");
-
-    public void Warning(string text) => Info(text);
+    public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
+    {
+        string text = ShardJournal.TextOf(template, fields);
+        _world.Coverage.LeavingLeadersMoved += text.EndsWith("this node is leaving", StringComparison.Ordinal) ? 1 : 0;
+        if (level == Akka.Event.LogLevel.ErrorLevel) Failed(cause, text);
+        else _world.Trace(this, $"{text}");
+    }
 
     /// <summary>Only an injected fault may cause an exception.</summary>
-    public void Error(Exception? cause, string text)
+    private void Failed(Exception? cause, string text)
     {
         _world.Trace(this, $"error: {text}: {cause?.Message}");
+
+        // The operator does what the alarm says, where the shard cannot heal. The checks still allow no committed record to go.
+        Local.AcceptsLoss |= text.Contains("--accept-loss", StringComparison.Ordinal) && _world.Faults.MayNeedOperator(Shard);
         bool isExpected = cause is null
             or StorageFailedException
             or ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
             or SnapshotException { Problem: SnapshotProblem.NotNewer };
+        isExpected |= cause is WalCorruptException or StateFileException && _world.Faults.Damage.HasStruck;
+
         if (!isExpected && !Node.Disk.HasCrashed)
             _world.Fail($"{this}: {cause!.Message} ({text})", cause);
     }
@@ -112,12 +121,20 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         Checker.BeforeMessage(message);
         if (message is ShardRequest { Message: SlotRequest or ProposeTopology } request)
             _unanswered.Add(request.ReplyTo);
+        bool wasLost = message is ShardInbound { Message: LeaderNotice or NotAMemberMessage or RollCallMessage }
+            && Core is null && PrivateState.IsLost(Host);
         if (!Host.Receive(message))
             _world.Fail($"{this}: does not handle {message}");
         if (Host.Failure is { } failure)
             _world.Fail($"{this}: is fenced: {failure.Message}", failure);
         if (_unanswered.Count > 0 && Core is not { IsLeading: true })
             _world.Fail($"{this}: does not lead, but owes a reply to a slot or topology request");
+        if (wasLost && !PrivateState.IsLost(Host) && Node.HasFolder(Shard))
+        {
+            _world.Coverage.DamagedFoldersGivenUp++;
+            Checker.FolderDeleted();
+        }
+
         Checker.AfterMessage(this);
         _world.Bugs?.AfterMessage(this);
         _world.Mix(this);
@@ -135,6 +152,8 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
     private void Observe(in Effect effect)
     {
         _world.Coverage.Count(effect, this);
+        if (effect is { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Candidate } && Current is ShardInbound { Message: RollCallMessage })
+            _world.Coverage.ShardsContinued++;
         Checker.BeforeEffect(effect);
         _world.Bugs?.BeforeEffect(this, effect);
         if (effect.Kind is EffectKind.TruncateAfter or EffectKind.InstallSnapshot)

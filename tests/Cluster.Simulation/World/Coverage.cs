@@ -3,6 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Simulation.World;
 
@@ -12,6 +13,7 @@ internal sealed class Coverage
     public long VirtualSeconds, Events, RecordsCommitted;
 
     // Clients.
+    public long FieldsExpired, FieldsHidden;
     public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads;
     public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
     public long SessionRetries, SessionRepeats, SessionGaps, WatchesInherited;
@@ -23,20 +25,30 @@ internal sealed class Coverage
 
     // Collections.
     public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
+    public long StringsWithBase, StringsWithPatches, HeadsWithTrash;
+
+    // Numbered databases.
+    public long DatabaseReplies, DatabasesFlushed, DatabasesSwapped, AbandonedKeysSwept;
+
+    // Eviction.
+    public long Evictions, CollectionsEvicted;
 
     // Faults.
     public long Faults, MessagesLost, MessagesDuplicated, Partitions, OneWayPartitions, Splits;
     public long Crashes, CrashesOfAll, CrashesInFileOperations, Pauses, Suspensions, LateTicks, ActorRestarts, NodesLeft;
     public long SlowDisks, HungDisks, SyncFailures, WorkersBusy, FoldersLost;
+    public long BitsFlipped, BlocksZeroed, RepairAnswers, LiveValueAnswers, RecordsWanted, DamagedFoldersGivenUp;
 
     // Leadership and membership.
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
     public long ConfigurationChanges, ConfigurationsCommitted, ReplicasDeleted, StrangersRejected, Parkings, ParkedShardsDoubted;
+    public long NarrowLinks, ShardsContinued;
     public long TopologiesCommitted, PlacementMoves, NodesDrained, StaleEpochsRejected;
+    public long FalseMemberEvents, LateMemberEvents, MembersMarked, LeavingLeadersMoved, WritesForAbsentRejected;
 
     // Retention and snapshots.
     public long Merges, LogsReleased, PositionsGone, SnapshotsBegun, SnapshotChunks, SnapshotsRestarted, SnapshotsInstalled;
-    public long SlotsCreated, SlotsAdvanced, SlotsInvalidated, SlotsDropped, SlotReads;
+    public long SlotsCreated, SlotsAdvanced, SlotsInvalidated, SlotsDropped, SlotReads, SlotEvents, SlotManagersDied, SlotOrdersOutdated;
 
     // Clocks.
     public long SeedsWithClockFaults, ClockJumps, ClocksReportedWrong, LeapsOfAllClocks, LeapsFollowed, ClockRecords;
@@ -79,6 +91,9 @@ internal sealed class Coverage
             ForwardReply { Outcome: ForwardOutcome.Moving } => ForwardsDrained++,
             ArgumentsAhead => ArgumentsSentAhead++,
             PullAnswerMessage { Bytes: RecordByReference } => RecordsByReference++,
+            RepairReply { Answer.Query.Kind: RepairQueryKind.LiveValues } => LiveValueAnswers++,
+            RepairReply => RepairAnswers++,
+            RecordWanted => RecordsWanted++,
             SnapshotAnswer { Outcome: SnapshotOutcome.Chunk } => SnapshotChunks++,
             SnapshotAnswer { Outcome: SnapshotOutcome.Gone } => SnapshotsRestarted++,
             _ => 0,

@@ -28,6 +28,8 @@ internal sealed class DrawnSettings
     {
         (_random, _coreBug) = (random, options.CoreBug);
         bool isWild = options.Scenario == Scenario.AllFaults;
+        DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
+        bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
         _timelineEntriesMax = random.Chance(0.3) ? 2 : 1024;
         _segmentBytes = random.Between(4, 16) << 10;
         _hasTightLimits = isWild && random.Chance(0.3);
@@ -40,13 +42,23 @@ internal sealed class DrawnSettings
             Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
             AnswerBytesMax = random.Chance(0.7) ? 512 : 4096,
             LargeBatchBytes = LargeBatchBytes,
+            StringPageBits = hasSmallPages ? 2 + (int)(options.Seed / 6 % 3) : StoredString.DefaultPageBits,
+            RemovedAtOnceMax = hasSmallPages ? 0 : Trash.DefaultRemovedAtOnceMax,
             ActorStepsMax = isWild && random.Chance(0.5) ? 0 : new ShardSettings().ActorStepsMax,
+            BacklogBytesMin = isWild && random.Chance(0.3) ? 256 : new ShardSettings().BacklogBytesMin,
             QueueBatchesMax = _hasTightLimits ? 8 : 1024,
             ForwardsInFlightMax = _hasTightLimits ? 3 : 256,
             ParkAfter = TimeSpan.FromMilliseconds(random.Between(30, 500)),
             BalanceLeadersAfter = TimeSpan.FromSeconds(random.Between(2, 10)),
             TimeRecordInterval = TimeSpan.FromSeconds(isWild && random.Chance(0.2) ? 1 : 0),
         };
+        if (options.Evicts ?? (isWild && options.Seed % 7 is 1 or 5))
+        {
+            bool isVolatile = random.Chance(0.25);
+            var policy = random.Pick(Array.FindAll(EvictionPolicy.All, one => one.Evicts && one.IsVolatile == isVolatile));
+            Limit = new DataLimit(random.Between(2_500, isVolatile ? 16_000 : 8_000), policy);
+        }
+
         Slots.Current = new SlotPolicy
         {
             Others = new ReplicationSlotLimits(random.Between(20, 200), 0, random.Chance(0.5) ? random.Between(2_000_000, 6_000_000) : 0),
@@ -57,9 +69,13 @@ internal sealed class DrawnSettings
 
     public ShardSettings Shards { get; }
 
+    public DataLimit Limit { get; } = DataLimit.None;
+
     public SlotPolicies Slots { get; } = new();
 
     public bool Parks { get; }
+
+    public bool DamagesFiles { get; }
 
     public long WalKeepBytes { get; }
 

@@ -9,8 +9,8 @@ using Cluster.Storage;
 namespace Cluster.Simulation.World;
 
 /// <summary>
-/// Replaces the topology actor (M5). The leader of the meta shard runs the product's planner and proposes the result. Nodes learn a
-/// topology from their meta replica or from peers, late and out of order. Each side of an unsafe recovery has its own instance.
+/// Replaces the topology actor (M5). The leader of the meta shard runs the product's marks and planner, and proposes the result.
+/// Nodes learn a topology from their meta replica or from peers, late and out of order. Each side of an unsafe recovery has an instance.
 /// </summary>
 /// <param name="first">Agreed outside the log, at bootstrap or by an unsafe recovery.</param>
 /// <param name="proposed">Every topology ever proposed. A topology record holds an index into this list.</param>
@@ -24,11 +24,12 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
 
     public static MetaPlacement First(SimulatedWorld world)
     {
-        var nodes = world.Nodes.Select(static node =>
-            new NodeEntry(node.Id, SimulatedWorld.NameOf(node.Id), "", "", "", $"r{SimulatedWorld.RegionOf(node.Index)}"));
+        var nodes = world.Nodes.Select(static node => new NodeEntry(
+            node.Id, SimulatedWorld.NameOf(node.Id), SimulatedWorld.NameOf(node.Id), "", "", $"r{SimulatedWorld.RegionOf(node.Index)}"));
         var voters = Array.ConvertAll(world.Shards, static shard => NodesOf(shard.FirstConfiguration.Voters));
-        var first =
-            new TopologyContent(SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]]);
+        var first = new TopologyContent(
+            SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]],
+            Level: FeatureLevels.PeerRequests, RequiredLevel: FeatureLevels.PeerRequests);
         var placement = new MetaPlacement(world, world.Shards, first, []);
         foreach (var node in world.Nodes)
             (node.Placement, node.Topology) = (placement, first);
@@ -39,7 +40,7 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
 
     public MetaPlacement Recovered(ShardGroup[] recovered, TopologyContent content) => new(world, recovered, content, proposed);
 
-    /// <summary>Two voters cannot survive a lost folder, so a run never combines the two.</summary>
+    /// <summary>The third voter may have the last good copy of damaged files, so a run never combines the two.</summary>
     public bool MayLeaveTwoVoters(ShardGroup shard) => proposed.Append(first).Any(content => content.PlacementOf(shard.Id).Length < 3);
 
     /// <summary>An operator drains the node and cancels that after a while.</summary>
@@ -52,15 +53,16 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
 
     public void Tick(SimulatedReplica meta)
     {
+        meta.Process.Gossip.Tick();
         if (meta.Core is not { } core)
             return;
         var record = meta.Local.Store.CommittedTopology;
         var current = record is { } newest ? proposed[BitConverter.ToInt32(newest.Payload.Span)] : first;
         meta.Node.Learn(current);
-        if (!core.IsLeading || !world.Faults.IsActive || (current.Lineage == first.Lineage ? Plan(current) : first) is not { } next)
+        if (!core.IsLeading || !world.Faults.IsActive || (current.Lineage == first.Lineage ? Plan(meta, current) : first) is not { } next)
             return;
         if (shards.Any(shard =>
-            next.PlacementOf(shard.Id).Length < 3 && !world.Faults.AreVotersIntact(shard, shard.CommittedConfiguration)))
+            next.PlacementOf(shard.Id).Length < 3 && world.Faults.IsDamaged(shard)))
             return;
         proposed.Add(next);
         meta.Ask(new ProposeTopology(record?.Lsn ?? Lsn.None, BitConverter.GetBytes(proposed.Count - 1), next));
@@ -82,7 +84,7 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         world.Coverage.TopologiesApart += world.Placement == this ? 0 : 1;
     }
 
-    private TopologyContent? Plan(TopologyContent current)
+    private TopologyContent? Plan(SimulatedReplica meta, TopologyContent current)
     {
         var planned = shards.OrderBy(static shard => shard.Id).Select(shard =>
         {
@@ -94,7 +96,9 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         var nodes = current.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(world.NodeOf(node.Id))));
         var moves = PlacementPlanner.Plan(new PlannerInput([.. nodes], [.. planned], world.Replicas, MovesPerNode));
         world.Coverage.PlacementMoves += moves.Length;
-        return moves.IsEmpty ? null : moves.Aggregate(current with { Epoch = current.Epoch + 1 }, Apply);
+        var marked = meta.Process.Gossip.Mark(current);
+        world.Coverage.MembersMarked += marked.Epoch - current.Epoch;
+        return moves.IsEmpty && ReferenceEquals(marked, current) ? null : moves.Aggregate(marked with { Epoch = current.Epoch + 1 }, Apply);
     }
 
     private static TopologyContent Apply(TopologyContent content, PlacementMove move) => move.Shard == ShardId.Meta

@@ -3,12 +3,14 @@ using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;
 
-/// <summary>Delays, loses, duplicates and reorders packets, and blocks links in either direction.</summary>
+/// <summary>Delays, loses, duplicates and reorders packets, blocks links in either direction, and limits their rate.</summary>
 internal sealed class Network(SimulatedWorld world, SimulationRandom random, int nodes) : IDisposable
 {
     private readonly bool[,] _blocked = new bool[nodes, nodes];
     private readonly long[,] _lastArrival = new long[nodes, nodes];
     private readonly bool[] _apart = new bool[nodes];
+    private readonly (long BytesPerSecond, long Until)[] _limits = new (long, long)[nodes];
+    private readonly long[,] _busyUntil = new long[nodes, nodes];
 
     /// <summary>The buffer in which all nodes encode their messages.</summary>
     public WireWriter Writer { get; } = new();
@@ -34,6 +36,8 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
 
     /// <summary>Nodes that are set apart reach only each other until <see cref="Meet"/>.</summary>
     public void SetApart(int node) => _apart[node] = true;
+
+    public void Limit(int node, long bytesPerSecond, long until) => _limits[node] = (bytesPerSecond, until);
 
     public void Meet() => Array.Clear(_apart);
 
@@ -75,6 +79,17 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
             arrival += random.Around(random.Chance(0.5) ? 300_000 : 5_000);
         else
             last = arrival = Math.Max(arrival, last);
-        world.Loop.After(arrival - world.Loop.Now, packet);
+        world.Loop.After((packet.IsData ? Transmit(packet, arrival) : arrival) - world.Loop.Now, packet);
+    }
+
+    /// <summary>Data queues up on a limited link. As in the product, urgent messages overtake it.</summary>
+    private long Transmit(Packet packet, long arrival)
+    {
+        var (from, to) = (packet.From.Index, packet.To.Index);
+        var (rate, until) = _limits[_limits[from].Until > arrival ? from : to];
+        if (until <= arrival)
+            return arrival;
+        ref long busyUntil = ref _busyUntil[from, to];
+        return busyUntil = Math.Min(until, Math.Max(busyUntil, arrival) + packet.Body!.Length * 1_000_000L / rate);
     }
 }

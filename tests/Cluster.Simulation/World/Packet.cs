@@ -28,6 +28,8 @@ internal sealed class Packet(Network network, SimulatedNode from, SimulatedNode 
 
     public PeerItemKind Kind { get; set; }
 
+    public bool IsData { get; set; }
+
     /// <summary>Null in a heartbeat.</summary>
     public byte[]? Body { get; set; }
 

@@ -81,6 +81,8 @@ internal sealed class SimulatedWorld : IDisposable
 
     public ClientPool Clients { get; }
 
+    public DatabaseChecker Databases => field ??= new DatabaseChecker(this);
+
     public FaultPlan Faults { get; }
 
     /// <summary>Null unless a bug is planted.</summary>
@@ -125,6 +127,8 @@ internal sealed class SimulatedWorld : IDisposable
                 Loop.After(Random.Between(0, 500_000), node.Start);
             StartSlotHolders();
             Clients.Start();
+            if (Options.HasDatabases ?? (Options.Scenario == Scenario.AllFaults && Options.Seed % 5 is 1 or 4))
+                new DatabaseClients(this, Random.Fork()).Start();
             Faults.Begin();
             RunUntil(Options.FaultMicros);
             Faults.End();
@@ -209,12 +213,12 @@ internal sealed class SimulatedWorld : IDisposable
         long backOff = Nodes.SelectMany(static node => node.Replicas)
             .Max(replica => replica.Node.Clock.ToVirtualTime(PrivateState.ReopensAt(replica.Host)) - Loop.Now);
         long limit = Math.Max(RecoveryMicros, Math.Min(backOff, BackOffMicrosMax) + RecoveryMicros / 2);
-        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged))
+        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged) || Faults.Damage.Describe() != "")
         {
             if (Faults.QuietMicros >= limit)
             {
                 string unanswered = string.Concat(Nodes.SelectMany(static node => node.Process?.Unanswered ?? []));
-                Fail($"no recovery after the faults stopped{string.Concat<ShardGroup>(Shards)}{unanswered}");
+                Fail($"no recovery after the faults stopped{string.Concat<ShardGroup>(Shards)}{unanswered}{Faults.Damage.Describe()}");
             }
 
             RunUntil(Loop.Now + 100_000);

@@ -49,6 +49,15 @@ internal sealed record SimulationOptions
 
     public ReadMode? Reads { get; init; }
 
+    /// <summary>Some clients use, flush and swap numbered databases.</summary>
+    public bool? HasDatabases { get; init; }
+
+    /// <summary>Many collections are hashes with expiring fields. Null: in a third of the seeds.</summary>
+    public bool? ExpiresFields { get; init; }
+
+    /// <summary>There is a `maxmemory` of a few keys, and a policy that evicts.</summary>
+    public bool? Evicts { get; init; }
+
     /// <summary>Idle shards are parked.</summary>
     public bool? Parks { get; init; }
 
@@ -57,6 +66,12 @@ internal sealed record SimulationOptions
 
     /// <summary>An unsafe recovery continues with one node. The excluded nodes return later.</summary>
     public bool? Recovers { get; init; }
+
+    /// <summary>Not in a run with an unsafe recovery, whose operator would have to repair the files first.</summary>
+    public bool? DamagesFiles { get; init; }
+
+    /// <summary>Strings of a few words count as large, and so does every removed range.</summary>
+    public bool? HasSmallPages { get; init; }
 
     /// <summary>How long the excluded nodes keep running as a cluster of their own.</summary>
     public long? ApartMicros { get; init; }

@@ -4,14 +4,20 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Tier", "2")]
 public sealed class DatabaseCaptureTests : IDisposable
 {
     private readonly LiveDatabase _database = new();
     private readonly MemoryStream _copy = new();
+    private readonly PageChecksums _checksums = PageChecksums.CreateTemporary(null);
     private CapturePosition _position;
     private int _fullCopies;
 
-    public void Dispose() => _database.Dispose();
+    public void Dispose()
+    {
+        _checksums.Dispose();
+        _database.Dispose();
+    }
 
     [Theory]
     [InlineData(1, 512)]
@@ -20,7 +26,7 @@ public sealed class DatabaseCaptureTests : IDisposable
     public void Checkpoints_of_every_mode_lose_no_commit_and_cause_no_full_copy(int seed, int pageSize)
     {
         using var database = new LiveDatabase(pageSize);
-        using var capture = DatabaseCapture.Open(database.Path, TimeSpan.Zero);
+        using var capture = DatabaseCapture.Open(database.Path, TimeSpan.Zero, _checksums);
         var random = new Random(seed);
         string[] modes = ["PASSIVE", "FULL", "RESTART", "TRUNCATE"];
         HashSet<ulong> salts = [];
@@ -115,6 +121,7 @@ public sealed class DatabaseCaptureTests : IDisposable
         _database.Insert(20);
         Open().Dispose();
         _database.Insert(5);
+        _database.Run("UPDATE t SET v = randomblob(3000) WHERE id = 1");
         _database.Run(meanwhile);
         _database.Insert();
         using var capture = Open(_position);
@@ -124,9 +131,9 @@ public sealed class DatabaseCaptureTests : IDisposable
 
     [Theory]
     [InlineData(1, 1, 1)]
-    [InlineData(1, 30, 2)]
+    [InlineData(1, 30, 1)]
     [InlineData(2, 1, 2)]
-    public void A_resume_crosses_one_restart_if_the_end_of_the_old_WAL_is_still_visible(int restarts, int rows, int fullCopies)
+    public void A_resume_crosses_a_restart_if_the_WAL_has_every_changed_page(int restarts, int rows, int fullCopies)
     {
         _database.Insert(50);
         _database.Run("PRAGMA wal_checkpoint");
@@ -134,7 +141,7 @@ public sealed class DatabaseCaptureTests : IDisposable
         Open().Dispose();
         for (int i = 0; i < restarts; i++)
         {
-            _database.Run("PRAGMA wal_checkpoint");
+            _database.Run($"PRAGMA wal_checkpoint; UPDATE t SET v = randomblob(3000) WHERE id = {i + 1}");
             _database.Insert(rows);
         }
 
@@ -160,9 +167,11 @@ public sealed class DatabaseCaptureTests : IDisposable
     [Fact]
     public void A_resume_detects_frames_that_were_lost_and_rewritten_with_the_same_salts()
     {
+        _database.Run("CREATE TABLE u(v); PRAGMA wal_checkpoint(TRUNCATE); INSERT INTO t(v) VALUES(1)");
         using (var first = Open())
         {
             long length = first.WalFileBytes;
+            _database.Run("INSERT INTO u VALUES('lost')");
             _database.Insert(5);
             first.Capture(Apply);
             _database.Close();
@@ -175,6 +184,30 @@ public sealed class DatabaseCaptureTests : IDisposable
         _database.Insert(10);
         using var second = Open(_position);
         Assert.Equal((salt, 2), (_position.Salt, _fullCopies));
+        AssertCopyEquals(_database);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Commits_are_not_lost_if_a_checkpoint_ignores_the_pin(bool isBackfilled)
+    {
+        _database.Run("CREATE TABLE u(v)");
+        _database.Insert(5);
+        _database.Close();
+        using var capture = Open();
+        _database.Insert();
+        capture.Capture(Apply);
+        if (isBackfilled) capture.Checkpoint(truncate: false, Apply);
+
+        // Closing a descriptor drops the locks of the process, as a second SQLite library does.
+        File.OpenHandle(_database.Path + "-shm").Dispose();
+        LiveDatabase.Shell(_database.Path, "UPDATE t SET v = zeroblob(3000); PRAGMA wal_checkpoint(TRUNCATE); INSERT INTO u VALUES(1)");
+
+        // The file system's clock may not have advanced.
+        File.SetLastWriteTimeUtc(_database.Path, DateTime.UnixEpoch);
+        capture.FollowRestart();
+        capture.Capture(Apply, audit: false);
         AssertCopyEquals(_database);
     }
 
@@ -227,7 +260,7 @@ public sealed class DatabaseCaptureTests : IDisposable
 
     private DatabaseCapture Open(CapturePosition? resume = null)
     {
-        var capture = DatabaseCapture.Open(_database.Path, TimeSpan.Zero, resume);
+        var capture = DatabaseCapture.Open(_database.Path, TimeSpan.Zero, _checksums, resume);
         capture.Capture(Apply);
         return capture;
     }

@@ -1,4 +1,5 @@
 using Cluster.Storage.Sqlite;
+using Cluster.TestSupport;
 using Xunit;
 using static System.Buffers.Binary.BinaryPrimitives;
 
@@ -6,14 +7,14 @@ namespace Cluster.Sqlite.Tests;
 
 public class SqliteWalReaderTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("ok", "1/0 2/2 2/2")]
     [InlineData("salt-mismatch", "1/0")]
     [InlineData("frame-checksum-mismatch", "1/0")]
     [InlineData("frame-salts", "2/2 2/2")]
     public void Reading_stops_at_the_first_invalid_frame(string name, string frames) => Assert.Equal(frames, Frames(Vector(name)));
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Reading_continues_after_a_frame_of_the_same_WAL_only()
     {
         var reader = SqliteWalReader.Open(new MemoryStream(Vector("ok")))!;
@@ -49,7 +50,7 @@ public class SqliteWalReaderTests
         }
     }
 
-    private static byte[] Vector(string name) => File.ReadAllBytes(Path.Join(AppContext.BaseDirectory, "fixtures", "wal", name + ".wal"));
+    private static byte[] Vector(string name) => File.ReadAllBytes(OutsideData.PathOf($"wal/{name}.wal"));
 
     private static string? Frames(byte[] wal)
     {

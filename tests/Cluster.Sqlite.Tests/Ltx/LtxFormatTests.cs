@@ -1,6 +1,7 @@
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;
 
@@ -56,9 +57,9 @@ public sealed class LtxFormatTests
         Assert.Equal(expected, ProblemOf(Fixtures.Read($"ltx-vectors/{name}")));
     }
 
-    [Fact]
-    public void A_LiteFS_file_is_rejected_with_its_version() => Assert.Contains("version 1",
-        Assert.Throws<LtxException>(() => Decode(Fixtures.Read("ltx-v1-litefs/000000000000000d-000000000000000d.ltx"))).Message);
+    [Fact, Trait("Tier", "2")]
+    public void A_LiteFS_file_is_rejected_with_its_version() => Assert.Contains("version 1", Assert.Throws<LtxException>(
+        () => Decode(File.ReadAllBytes(OutsideData.PathOf("ltx-v1-litefs/000000000000000d-000000000000000d.ltx")))).Message);
 
     [Theory]
     [MemberData(nameof(Databases))]
@@ -79,7 +80,7 @@ public sealed class LtxFormatTests
         }
     }
 
-    [ToolFact("lz4")]
+    [Fact, Trait("Tier", "2")]
     public void The_lz4_tool_reads_every_page_that_is_written_by_default()
     {
         foreach (string name in Databases)

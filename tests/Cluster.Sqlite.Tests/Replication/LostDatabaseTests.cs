@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Tier", "2")]
 public class LostDatabaseTests : ReplicatorTestBase
 {
     [Fact]

@@ -4,6 +4,7 @@ using Xunit;
 namespace Cluster.Sqlite.Tests;
 
 /// <summary>Another program writes to the database file, which keeps its inode.</summary>
+[Trait("Tier", "2")]
 public class OverwrittenDatabaseTests : ReplicatorTestBase
 {
     private SqliteReplicatorOptions Checkpointing => Manual with { CheckpointPages = 1 };
@@ -75,6 +76,46 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         File.SetLastWriteTimeUtc(Database.Path, DateTime.UnixEpoch);
         await WriteAsync(replicator, 3);
         Assert.Equal(2, replicator.Counters.FullCopies);
+        await AssertRestoresAsync();
+    }
+
+    [Theory]
+    [InlineData(10, 1)]
+    [InlineData(5000, 2)]
+    public async Task A_copy_that_a_checkpoint_hides_is_found_within_one_round_of_the_audit(int rows, int syncs)
+    {
+        Database.Insert(rows);
+        await using var replicator = await StartAsync();
+        await WriteAsync(replicator);
+        Database.Run("PRAGMA wal_checkpoint");
+        Overwrite($"UPDATE t SET v = zeroblob(3000) WHERE id = {rows}");
+        for (int i = 0; i < syncs; i++) await WriteAsync(replicator);
+        Assert.Equal(2, replicator.Counters.FullCopies);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_copy_that_is_made_between_two_runs_is_replicated_whole()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first, 2);
+        Overwrite("UPDATE t SET v = zeroblob(3000)");
+        await using var second = await StartAsync();
+        await WriteAsync(second);
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
+    public async Task A_snapshot_is_not_written_from_pages_that_differ_from_the_captured_ones()
+    {
+        await using var replicator = await StartAsync(Checkpointing);
+        await WriteAsync(replicator, 2);
+        Assert.True(replicator.CheckpointIfDue());
+        await replicator.SyncAsync();
+        var time = File.GetLastWriteTimeUtc(Database.Path);
+        Overwrite("UPDATE t SET v = zeroblob(3000)");
+        File.SetLastWriteTimeUtc(Database.Path, time);
+        Assert.Contains("outside SQLite", (await Assert.ThrowsAnyAsync<Exception>(() => replicator.SnapshotAsync(default))).Message);
+        await replicator.SyncAsync();
         await AssertRestoresAsync();
     }
 

@@ -2,6 +2,7 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Tier", "2")]
 public class ReplicaMaintenanceTests : ReplicatorTestBase
 {
     [Fact]

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Tier", "2")]
 public class ReplicatorRecoveryTests : ReplicatorTestBase
 {
     [Fact]
@@ -34,6 +35,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     [Theory]
     [InlineData("meta folder deleted")]
     [InlineData("position damaged")]
+    [InlineData("checksums damaged")]
     [InlineData("pending file damaged")]
     [InlineData("pending file deleted")]
     [InlineData("replica deleted")]
@@ -79,14 +81,17 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_large_pending_file_that_was_modified_is_not_uploaded()
+    public async Task A_large_pending_file_with_a_flipped_bit_is_not_uploaded()
     {
         await using var replicator = await StartAsync();
         await WriteAsync(replicator);
         Database.Insert(400);
         await WriteAsync(replicator, upload: false);
         string pending = Directory.GetFiles(Path.Join(Meta, "pending")).Single();
-        File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]);
+        var (bytes, time) = (File.ReadAllBytes(pending), File.GetLastWriteTimeUtc(pending));
+        bytes[bytes.Length / 2] ^= 1;
+        File.WriteAllBytes(pending, bytes);
+        File.SetLastWriteTimeUtc(pending, time);
         await replicator.SyncAsync();
         await AssertRestoresAsync();
     }
@@ -181,6 +186,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
         {
             case "meta folder deleted": Directory.Delete(Meta, recursive: true); break;
             case "position damaged": LiveDatabase.Shell(":memory:", $"SELECT writefile('{Meta}/position', randomblob(76))"); break;
+            case "checksums damaged": File.WriteAllBytes(Path.Join(Meta, "checksums-v1"), new byte[20]); break;
             case "pending file damaged": File.WriteAllBytes(pending, File.ReadAllBytes(pending)[..^1]); break;
             case "pending file deleted": File.Delete(pending); break;
             case "replica deleted": Directory.Delete(Replica, recursive: true); break;

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Tier", "2")]
 public class SqliteReplicatorTests : ReplicatorTestBase
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(10);

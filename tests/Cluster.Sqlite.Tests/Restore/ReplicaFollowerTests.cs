@@ -53,15 +53,15 @@ public sealed class ReplicaFollowerTests : IDisposable
         AssertCopyAt(13);
     }
 
-    [Fact]
-    public async Task A_read_transaction_delays_the_change_and_new_readers_wait_for_it()
+    [Fact, Trait("Tier", "2")]
+    public async Task A_copy_of_an_earlier_release_changes_to_WAL_mode_under_an_open_connection()
     {
         await PublishAsync(1, 2);
+        await CatchUpAsync();
+        Assert.Equal("delete", LiveDatabase.Shell(_replica.Output, "PRAGMA journal_mode=delete"));
         using var follower = new ReplicaFollower(_replica.Store, _replica.Output);
-        await follower.CatchUpAsync();
         using var reader = SqliteConnection.Open(_replica.Output, TimeSpan.Zero);
-        reader.Execute("BEGIN");
-        reader.Execute("SELECT * FROM sqlite_schema");
+        reader.BeginRead();
         await PublishAsync(3, 3);
         var applying = Task.Run(() => follower.CatchUpAsync());
 
@@ -69,21 +69,22 @@ public sealed class ReplicaFollowerTests : IDisposable
         using var probe = new FileStream(_replica.Output, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
         Assert.True(SpinWait.SpinUntil(() => Record.Exception(() => LockPendingByte(probe)) is IOException, Patience));
         Assert.Equal((false, 4 * 4096), (applying.IsCompleted, probe.Length));
-        reader.Execute("COMMIT");
+        reader.Rollback();
         await applying;
+        Assert.Equal(("ok", "wal"), (reader.Execute("PRAGMA integrity_check"), reader.Execute("PRAGMA journal_mode")));
         AssertCopyAt(3);
     }
 
-    [Fact]
-    public async Task An_interrupted_change_is_unreadable_until_the_follower_repeats_it()
+    [Fact, Trait("Tier", "2")]
+    public async Task An_interrupted_change_is_invisible_until_the_follower_repeats_it()
     {
         await PublishAsync(1, 2);
         await CatchUpAsync();
         await PublishAsync(3, 3);
         using (var copy = new DatabaseCopy(_replica.Output))
             Assert.Throws<LtxException>(() => copy.Apply(new ShorterAfterRewind(Sync(3))));
-        using (var reader = SqliteConnection.Open(_replica.Output, TimeSpan.Zero))
-            Assert.Contains("not a database", Assert.ThrowsAny<IOException>(() => reader.Execute("SELECT * FROM sqlite_schema")).Message);
+        Assert.Equal("ok", LiveDatabase.Shell(_replica.Output, "PRAGMA integrity_check"));
+        AssertCopyAt(2);
         await CatchUpAsync();
         AssertCopyAt(3);
     }
@@ -182,7 +183,6 @@ public sealed class ReplicaFollowerTests : IDisposable
     private void AssertCopyAt(ulong id)
     {
         var (expected, actual) = (Fixtures.Database("ltx-v3-block", new TxId(id)), File.ReadAllBytes(_replica.Output));
-        expected[18] = expected[19] = 1;
         actual.AsSpan(24, 4).CopyTo(expected.AsSpan(24));
         Assert.Equal(expected, actual);
         Assert.Equal($"{id:x16}\n", File.ReadAllText(_replica.Output + "-txid"));

@@ -29,7 +29,7 @@ public sealed class SqliteRestoreTests
         Assert.Equal([replica.Output], Directory.GetFiles(replica.Root));
     }
 
-    [ToolFact("sqlite3")]
+    [Fact, Trait("Tier", "2")]
     public async Task The_sqlite3_tool_finds_a_merged_and_restored_database_sound_and_equal()
     {
         using var replica = new ReplicaFolder(Litestream);
@@ -182,6 +182,21 @@ public sealed class SqliteRestoreTests
         database[damagedAt] = 99;
         await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 5, 4096), database));
         Assert.StartsWith("integrity check failed", await replica.AssertRejectedAsync(Damaged, new() { IntegrityCheck = check }));
+    }
+
+    [Theory, Trait("Tier", "2")]
+    [InlineData(IntegrityCheck.Quick, "v COLLATE uint")]
+    [InlineData(IntegrityCheck.Full, "v COLLATE uint")]
+    [InlineData(IntegrityCheck.Full, "sha3(v)")]
+    public async Task An_integrity_check_that_needs_the_application_warns_and_keeps_the_output(IntegrityCheck check, string key)
+    {
+        using var replica = new ReplicaFolder();
+        Assert.Empty(LiveDatabase.Shell(replica.Output, $"CREATE TABLE t(v); CREATE INDEX i ON t({key}); INSERT INTO t VALUES('a')"));
+        var database = File.ReadAllBytes(replica.Output);
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 3, 4096), database));
+        List<string> warnings = [];
+        Assert.Equal(database, await replica.RestoreAsync(new() { IntegrityCheck = check, Warning = warnings.Add }));
+        Assert.Contains("cannot run", Assert.Single(warnings));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class ReplicaEncryptionTests : IDisposable
 
     public void Dispose() => _replica.Dispose();
 
-    [ToolFact("age")]
+    [Fact, Trait("Tier", "2")]
     public async Task No_level_holds_plaintext_and_the_age_tool_decrypts_every_file()
     {
         await using var store = Open([Recipient], [Identity]);
@@ -61,7 +61,7 @@ public sealed class ReplicaEncryptionTests : IDisposable
         Assert.Equal(Fixtures.Read($"ltx-v3-block/replica/ltx/0/{3:x16}-{3:x16}.ltx"), plain.ReadAll());
     }
 
-    [ToolFact("age")]
+    [Fact, Trait("Tier", "2")]
     public async Task An_encrypted_replica_of_Litestream_03_is_restored()
     {
         Fixtures.CopyReplica("litestream-v03", _replica.Store.Address, file => Tool.Run("age", file, "-r", Recipient));

@@ -17,7 +17,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     [Fact]
     public Task A_folder_keeps_the_store_contract() => AssertContractAsync(_replica.Store);
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_bucket_keeps_the_store_contract_with_and_without_conditions()
     {
         using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
@@ -30,7 +30,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     [Fact]
     public Task A_lease_in_a_folder_has_one_holder() => AssertLeasesAsync(_replica.Store);
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_lease_in_a_bucket_has_one_holder_and_needs_conditional_writes()
     {
         using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
@@ -53,7 +53,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         Assert.Contains("damaged", (await Assert.ThrowsAsync<ObjectStoreException>(() => leases.AcquireAsync())).Message);
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_bucket_has_the_keys_and_metadata_of_Litestream_for_whole_and_multipart_uploads()
     {
         await using var store = ReplicaStore.Open(Bucket("layout"));
@@ -66,7 +66,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         }
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Encrypted_downloads_resume_after_broken_connections_and_a_restore_only_reads()
     {
         using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: false);

@@ -8,6 +8,7 @@ public sealed class ReplicaUrlTests
     [Theory]
     [InlineData("backup/a%20b", "backup/a%20b")]
     [InlineData("file:///backup/a%20b#1", "/backup/a b#1")]
+    [InlineData("file:/backup/a%20b", "/backup/a b")]
     [InlineData(" FILE://./backup\r\n", "./backup")]
     public void A_folder_is_a_path_or_a_file_URL(string url, string path) => Assert.Equal(path, ReplicaOptions.Parse(url).ToString());
 

@@ -71,6 +71,7 @@ public sealed class StorageWeakPointTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G1")]
     public void The_default_fsync_mode_is_always()
     {
         var bench = new LogBench();

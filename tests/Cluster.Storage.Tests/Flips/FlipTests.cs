@@ -123,6 +123,7 @@ public sealed class FlipTests(ITestOutputHelper output)
         ".seg" => "sealed segment",
         ".open" => "open segment",
         ".hint" => "hint",
+        ".sums" => "block checksums",
         ".tail" => "saved tail",
         ".dat" => "data file",
         _ => Path.GetFileName(path),

@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Log;
@@ -101,6 +102,8 @@ internal sealed class FlipTrial(FlipImage image)
                 : Silent("the verification finds nothing");
         if (SegmentName.TryParse(Path.GetFileName(path), out var segment))
             return torn.IsNone ? JudgeSegment(store, files, segment) : FlipVerdict.Meaningless;
+        if (Path.GetExtension(path) == SumsFile.Suffix)
+            return SumsFile.DeleteIfDamaged(files, path[..^SumsFile.Suffix.Length]) ? FlipVerdict.Rebuilt : Silent("the scrub passes it");
         if (!path.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
             return Silent("nobody reads that file");
         if (!HasAllValues(store))

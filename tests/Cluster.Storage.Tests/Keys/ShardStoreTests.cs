@@ -44,6 +44,17 @@ public class ShardStoreTests
     }
 
     [Fact]
+    public void A_store_that_is_not_congested_accepts_a_record_beyond_the_room_of_its_overlay()
+    {
+        using var harness = new StoreHarness(1, pendingOperationsMax: 3);
+        Put(harness, Alpha, "1");
+        Assert.False(harness.Store.IsCongested);
+        var operation = new KeyOperation(KeyOperationKind.Put, 0, 1, 0, 1);
+        Assert.True(harness.Store.AppendKeys(harness.Term, 0, session: default, Beta, [operation, operation, operation]).Appended);
+        Assert.True(harness.Store.IsCongested);
+    }
+
+    [Fact]
     public void An_oversized_key_value_or_record_is_rejected()
     {
         using var harness = new StoreHarness(1);

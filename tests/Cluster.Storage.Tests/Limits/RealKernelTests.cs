@@ -12,7 +12,7 @@ public sealed class RealKernelTests
 {
     private const int ValueBytes = 8000;
 
-    [MountFact]
+    [Fact, Trait("Tier", "2")]
     public void A_filling_disk_rejects_new_writes_before_accepted_ones_stall()
     {
         using var disk = new SmallFileSystem(24 << 20);
@@ -50,7 +50,7 @@ public sealed class RealKernelTests
         live.Dispose();
     }
 
-    [MountFact]
+    [Fact, Trait("Tier", "2")]
     public void The_data_folder_can_be_locked_on_a_full_disk()
     {
         using var disk = new SmallFileSystem(1 << 20);
@@ -60,7 +60,7 @@ public sealed class RealKernelTests
         Assert.Throws<DataFolderInUseException>(() => DataFolderLock.Acquire(disk.Folder));
     }
 
-    [MountFact]
+    [Fact, Trait("Tier", "2")]
     public void Writes_stalled_by_a_full_disk_complete_without_a_restart()
     {
         using var disk = new SmallFileSystem(4 << 20);
@@ -90,7 +90,7 @@ public sealed class RealKernelTests
         live.Dispose();
     }
 
-    [MountFact]
+    [Fact, Trait("Tier", "2")]
     public void Truncation_on_a_real_full_disk_leaves_the_shard_usable()
     {
         using var disk = new SmallFileSystem(4 << 20);
@@ -123,7 +123,7 @@ public sealed class RealKernelTests
         live.Dispose();
     }
 
-    [MountFact]
+    [Fact, Trait("Tier", "2")]
     public void A_read_only_file_system_fails_the_open_but_can_be_verified()
     {
         using var disk = new SmallFileSystem(8 << 20);

@@ -1,32 +1,6 @@
 using System.Diagnostics;
-using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;
-
-/// <summary>
-/// Skipped, with the reason, where nothing can be mounted; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.
-/// </summary>
-internal sealed class MountFactAttribute : FactAttribute
-{
-    private static readonly Lazy<string?> WhyNot = new(() =>
-    {
-        try
-        {
-            new SmallFileSystem(64 << 10).Dispose();
-            return null;
-        }
-        catch (InvalidOperationException error)
-        {
-            return error.Message;
-        }
-    });
-
-    public MountFactAttribute()
-    {
-        if (Environment.GetEnvironmentVariable("CLUSTER_TESTS_MUST_NOT_SKIP") != "1")
-            Skip = WhyNot.Value;
-    }
-}
 
 /// <summary>A private tmpfs of a few megabytes that can really be filled or made read-only.</summary>
 internal sealed class SmallFileSystem : IDisposable

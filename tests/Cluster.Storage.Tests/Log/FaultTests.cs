@@ -8,6 +8,7 @@ namespace Cluster.Storage.Tests.Log;
 public sealed class FaultTests
 {
     [Fact]
+    [Trait("Guarantee", "G7")]
     public void A_failed_sync_poisons_the_log_and_is_never_retried()
     {
         var bench = new LogBench().Open().AppendFlushed(3);

@@ -51,6 +51,7 @@ public sealed class FolderAndModeTests
     [InlineData(FsyncMode.Always, false)]
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, true)]
+    [Trait("Guarantee", "G13")]
     public void A_reboot_under_a_weak_fsync_mode_marks_possible_loss_until_it_is_cleared(FsyncMode mode, bool doubtful)
     {
         var bench = new LogBench { Fsync = mode }.Open().AppendFlushed(10);
@@ -118,6 +119,7 @@ public sealed class FolderAndModeTests
     [Theory]
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, false)]
+    [Trait("Guarantee", "G13")]
     public void A_weak_fsync_mode_acknowledges_after_the_write_without_a_sync(FsyncMode mode, bool syncs)
     {
         var bench = new LogBench { Fsync = mode, SegmentBytes = 1 << 20 }.Open();
@@ -206,6 +208,7 @@ public sealed class FolderAndModeTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G23")]
     public void Encoded_records_that_do_not_continue_the_log_are_rejected()
     {
         var leader = new LogBench(1).Open().AppendFlushed(10);

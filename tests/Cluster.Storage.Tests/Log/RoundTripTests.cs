@@ -105,6 +105,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G10")]
     public void A_replica_that_appends_the_encoded_bytes_ends_with_the_same_digest()
     {
         var leader = new LogBench(1).Open();

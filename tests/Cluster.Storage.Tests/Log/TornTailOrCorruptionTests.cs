@@ -36,6 +36,7 @@ public sealed class TornTailOrCorruptionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G6")]
     public void Damage_without_evidence_of_a_sync_is_truncated_as_a_torn_tail()
     {
         var bench = Large().AppendFlushed(5);

@@ -24,6 +24,7 @@ public sealed class KillTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Trait("Guarantee", "G13"), Trait("Guarantee", "G23"), Trait("Guarantee", "G35")]
     public void A_killed_process_keeps_all_flushed_records_and_leaves_no_partial_record()
     {
         var kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_KILLS"), out var wanted) ? wanted : 10;

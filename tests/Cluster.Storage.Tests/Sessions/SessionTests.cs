@@ -14,10 +14,12 @@ public sealed class SessionTests
     private long _lsn;
 
     [Fact]
+    [Trait("Guarantee", "G31")]
     public void A_session_id_contains_its_creation_time() => Assert.Equal(Start + 5, SessionId.BirthOf(B));
 
     /// <summary>docs/guarantees.md promises these numbers to clients.</summary>
     [Fact]
+    [Trait("Guarantee", "G34")]
     public void The_session_limits_have_their_documented_values()
     {
         Assert.Equal((64, 256, 2_048), (SessionLimits.Window, SessionLimits.ReplyBytesMax, SessionLimits.SequenceBytesMax));
@@ -35,6 +37,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G32")]
     public void A_gap_in_sequence_numbers_is_rejected()
     {
         Assert.Equal(SessionVerdict.Gap, Judge(A, 2).Verdict);
@@ -44,6 +47,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G32")]
     public void A_truncated_write_can_be_appended_again()
     {
         Append(A, 1, "1");
@@ -56,6 +60,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G34")]
     public void A_write_older_than_the_window_is_unknown_and_never_applied_again()
     {
         for (int i = 1; i <= SessionLimits.Window + 1; i++)
@@ -67,6 +72,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G33")]
     public void A_reply_that_is_too_long_is_not_kept_but_the_write_is()
     {
         Append(A, 1, new string('x', SessionLimits.ReplyBytesMax + 1));
@@ -79,6 +85,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G34")]
     public void An_evicted_session_is_unknown_and_a_newer_one_is_accepted()
     {
         Append(A, 1, "1");
@@ -101,6 +108,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G34")]
     public void A_full_table_evicts_the_least_recently_used_session()
     {
         var table = new SessionTable(bytesMax: 2_000);

@@ -36,6 +36,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G29")]
     public void A_snapshot_includes_the_sessions()
     {
         for (var seed = 0; seed < 5; seed++)
@@ -62,6 +63,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G29")]
     public void A_follower_recognizes_retries_of_replicated_writes()
     {
         using var leader = ReplicaBench.Empty(1).Open();
@@ -108,6 +110,7 @@ public sealed class StoreSessionTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G33")]
     public void The_reply_to_a_write_without_effect_survives_a_restart()
     {
         using var bench = ReplicaBench.Empty(1).Open();

@@ -25,6 +25,7 @@ public sealed class ReplicationSlotTableTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void A_slot_retains_records_that_are_synced_but_not_applied()
     {
         Apply(10, SlotOperation.Create("archive", ReplicationSlotKind.Archiver));

@@ -9,6 +9,7 @@ namespace Cluster.Storage.Tests.Slots;
 public sealed class StoreSlotTests
 {
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void Slots_and_their_retained_log_survive_crashes_during_releases_and_merges()
     {
         int crashes = 0, released = 0, merged = 0, cuts = 0;
@@ -57,6 +58,7 @@ public sealed class StoreSlotTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G24")]
     public void A_corrupt_slot_table_fails_the_open()
     {
         using var bench = ReplicaBench.Merged(5, 150, out _);

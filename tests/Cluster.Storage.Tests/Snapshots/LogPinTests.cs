@@ -8,6 +8,7 @@ namespace Cluster.Storage.Tests.Snapshots;
 public sealed class LogPinTests
 {
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void A_release_keeps_pinned_records()
     {
         var bench = new LogBench { SegmentBytes = 1000 }.Open().AppendFlushed(200);

@@ -54,6 +54,7 @@ public sealed class MergedSnapshotTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G39")]
     public void A_merge_keeps_the_log_that_a_new_replica_needs_to_catch_up()
     {
         using var source = ReplicaBench.Merged(3, 150, out _);

@@ -82,6 +82,7 @@ public sealed class NodeStateFileTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G24")]
     public void A_corrupt_node_state_file_is_an_error()
     {
         var bench = new LogBench();

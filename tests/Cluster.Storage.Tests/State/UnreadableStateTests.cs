@@ -28,6 +28,7 @@ public sealed class UnreadableStateTests
 
     [Theory]
     [MemberData(nameof(Damages))]
+    [Trait("Guarantee", "G24")]
     public void An_unreadable_state_file_fails_the_open_and_changes_no_data(string name, string damage)
     {
         var bench = new LogBench();

@@ -48,6 +48,39 @@ public sealed class BlockingWorkersTests
         Assert.False(workers.TryRunLong(counts));
     }
 
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(16, 64)]
+    public void Every_shard_can_run_a_long_command_at_once(int cores, int shards)
+    {
+        using var running = new CountdownEvent(shards);
+        using var workers = BlockingWorkers.ForNode(cores, shards);
+        for (var shard = 0; shard < shards; shard++)
+            Assert.True(workers.TryRunLong(new Work(() => _ = running.Signal() || running.Wait(Patience))));
+        Assert.True(running.Wait(Patience));
+    }
+
+    [Fact]
+    public async Task Work_that_fills_its_pool_can_wait_for_work_that_it_starts_behind_an_await()
+    {
+        var pool = new WorkerPool("test", threadsMax: 1);
+        var depths = await Task.WhenAll(DescendAsync(3), DescendAsync(3)).WaitAsync(Patience);
+        Assert.Equal([3, 3], depths);
+
+        Task<int> DescendAsync(int depth) =>
+            Task.Run(() => pool.RunAsync(() => depth == 0 ? 0 : 1 + DescendAsync(depth - 1).GetAwaiter().GetResult()));
+    }
+
+    [Fact]
+    public async Task A_pool_keeps_to_its_threads_and_reports_failure_and_cancellation()
+    {
+        using var pool = new WorkerPool("test", threadsMax: 2, keepsThreads: true);
+        await Assert.ThrowsAsync<IOException>(() => pool.RunAsync(() => throw new IOException()));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pool.RunAsync(() => 1, new CancellationToken(canceled: true)));
+        var threads = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => pool.RunAsync(() => Thread.CurrentThread)));
+        Assert.InRange(threads.Distinct().Count(), 1, 2);
+    }
+
     private sealed class Work(Action run) : IBlockingWork
     {
         public void Run() => run();

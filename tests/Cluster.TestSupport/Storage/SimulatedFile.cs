@@ -65,6 +65,15 @@ internal sealed class SimulatedFile
             _durable[bit >> 3] ^= (byte)(1 << (int)(bit & 7));
     }
 
+    /// <inheritdoc cref="FlipBit"/>
+    public void Zero(int offset, int length)
+    {
+        OwnSeen(Length);
+        OwnDurable(Length);
+        _seen.AsSpan(offset, length).Clear();
+        _durable.AsSpan(offset, length).Clear();
+    }
+
     public void Sync()
     {
         OwnDurable(Length);

@@ -61,6 +61,11 @@ public sealed class SimulatedFileLayer : IFileLayer
     /// <summary>Flips one bit on the medium.</summary>
     public void FlipBit(string path, long bit) => FileAt(path).FlipBit(bit);
 
+    /// <summary>Reads of this byte fail until it is written.</summary>
+    public (string Path, long Offset)? BadSector { get; set; }
+
+    public void Zero(string path, int offset, int length) => FileAt(path).Zero(offset, length);
+
     /// <summary>The content that reads see.</summary>
     public byte[] ReadAll(string path) => FileAt(path).Seen.ToArray();
 
@@ -179,14 +184,21 @@ public sealed class SimulatedFileLayer : IFileLayer
 
         public long Length => file.Length;
 
+        private bool IsBad(long offset, int length) =>
+            layer.BadSector is var (name, at) && name == path && at >= offset && at < offset + length;
+
         public int Read(long offset, Span<byte> destination)
         {
+            if (IsBad(offset, destination.Length))
+                throw new StorageFailedException(StorageFailure.Io, "read", path, 5);
             layer.Enter("read", path, false);
             return file.Read(offset, destination);
         }
 
         public void Write(long offset, ReadOnlySpan<byte> source)
         {
+            if (IsBad(offset, source.Length))
+                layer.BadSector = null;
             var alive = !layer.IsHalted;
             try
             {

@@ -21,7 +21,26 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
 
     private readonly string _path = Path.Combine(folder, FileName);
 
+    private readonly Lock _gate = new();
+    private BootstrapState? _stored;
+
     public BootstrapState Load()
+    {
+        lock (_gate) return _stored = Read();
+    }
+
+    /// <summary>Saves the state that was loaded or saved last, if the file no longer has it. Any thread.</summary>
+    public bool RewriteIfDamaged()
+    {
+        lock (_gate)
+        {
+            if (_stored is null || !StateFile.IsDamaged(Read)) return false;
+            Save(_stored);
+            return true;
+        }
+    }
+
+    private BootstrapState Read()
     {
         if (!files.FileExists(_path)) return BootstrapState.Empty;
         byte[] bytes;
@@ -66,7 +85,11 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), body.Length);
         body.CopyTo(bytes.AsSpan(HeaderBytes));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Checksum(bytes));
-        StateFile.Replace(files, _path, bytes);
+        lock (_gate)
+        {
+            StateFile.Replace(files, _path, bytes);
+            _stored = state;
+        }
     }
 
     /// <summary>Covers the length field and the body.</summary>

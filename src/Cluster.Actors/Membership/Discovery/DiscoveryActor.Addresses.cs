@@ -14,7 +14,7 @@ public sealed partial class DiscoveryActor
         if (Topology is not { } topology || info.Lineage is null) return;
         if (topology.Find(info.Node.Id) is { } listed && _node.Addresses.Heard(listed, info.Node.Remote, now))
         {
-            _log.Info("{0} is now at {1}", listed.Name, info.Node.Remote);
+            _log.Info("{Node} is now at {Address}", listed.Name, info.Node.Remote);
             // A topology actor that starts later reads the addresses by itself.
             Context.ActorSelection($"/user/node/{TopologyActor.Name}").Tell(AddressesChanged.Instance, Self);
         }

@@ -88,7 +88,7 @@ public sealed partial class DiscoveryActor
         }
 
         if (_conflicts.Count == 0) _conflictsSince = Now;
-        if (_conflicts.Add(key ?? line)) _log.Error("{0}", line);
+        if (_conflicts.Add(key ?? line)) _log.Error("{Cause}", line);
     }
 
     /// <summary>

@@ -70,6 +70,10 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
 
     private long Now => _clock.Now;
 
+    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
+    private TimeSpan IdentityWait => _settings.IdentityWait
+        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
+
     public static Props Props(NodeContext node) =>
         Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
 
@@ -111,7 +115,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         if (_gates.WasClockSetBack()) _gates.Open(ContactPoints());
         if (now - _probedAt >= (_phase == Phase.Settled ? SettledProbeEveryMicros : ProbeEveryMicros)) Probe(now);
 
-        if (_phase == Phase.Asking && (AllHaveReplied() || now - _startedAt >= _settings.IdentityWait.TotalMicroseconds))
+        if (_phase == Phase.Asking && (AllHaveReplied() || now - _startedAt >= IdentityWait.TotalMicroseconds))
         {
             _phase = Phase.Forming;
             foreach (var (info, at) in _contacts.Values) _bootstrap.Heard(info, at);
@@ -300,7 +304,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     private void OnTopologyChanged(TopologyChanged message)
     {
         Store(message.Content);
-        Sender.Tell(new TopologyStored(Topology!.RequiredLevel), Self);
+        Sender.Tell(new TopologyStored(Topology!.RequiredLevel, Topology.Nodes.Length), Self);
     }
 
     /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
@@ -313,7 +317,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         }
         catch (StorageFailedException e) when (e.IsTransient)
         {
-            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {0}", e.Message);
+            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {Cause}", e.Message);
             _unstored = content;
         }
     }
@@ -371,7 +375,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     private void OnAnnounceRefused(AnnounceRefused message)
     {
         if (Topology?.Find(_settings.Self.Id) is null) Refuse(message.Text);
-        else _log.Error("the cluster rejected this node's announcement: {0}", message.Text);
+        else _log.Error("the cluster rejected this node's announcement: {Cause}", message.Text);
     }
 
     // Akka membership
@@ -392,7 +396,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         {
             case JoinStep.Join:
                 _joinedAt = now;
-                _log.Info("joining the Akka cluster at {0}", decision.Address);
+                _log.Info("joining the Akka cluster at {Address}", decision.Address);
                 cluster.JoinSeedNodes([Address.Parse(decision.Address)]);
                 break;
             case JoinStep.Form:

@@ -110,4 +110,4 @@ public sealed record TopologyKnown(TopologyContent Content);
 public sealed record TopologyChanged(TopologyContent Content);
 
 /// <summary>The topology on this node's disk requires that level. Local.</summary>
-public sealed record TopologyStored(int RequiredLevel);
+public sealed record TopologyStored(int RequiredLevel, int Nodes);

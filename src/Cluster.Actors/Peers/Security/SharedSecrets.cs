@@ -31,7 +31,7 @@ public sealed class SharedSecrets
     /// <summary>Splits at white space. In a text of several lines, those that begin with # are comments.</summary>
     public static string[] WordsOf(string text)
     {
-        string[] lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string[] lines = text.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var content = lines.Where(line => lines.Length == 1 || !line.StartsWith('#'));
         return [.. content.SelectMany(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
     }
@@ -49,7 +49,8 @@ public sealed class SharedSecrets
         text = text.Trim();
         string[] secrets = WordsOf(text);
         if (secrets is ["#", ..]) secrets = []; // only a comment
-        else if (secrets.Length > 1 && !text.Contains('\n') && secrets.All(word => word.Length < LengthMin)) secrets = [text];
+        else if (secrets.Length > 1 && !text.AsSpan().ContainsAny('\r', '\n') && secrets.All(word => word.Length < LengthMin))
+            secrets = [text];
         if (secrets.Any(secret => secret.Length < LengthMin))
             throw new FormatException($"a secret needs at least {LengthMin} characters; `openssl rand -hex 32` generates one");
         _keys = [.. secrets.Select(Encoding.UTF8.GetBytes)];

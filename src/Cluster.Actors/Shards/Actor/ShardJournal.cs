@@ -7,13 +7,14 @@ internal sealed class ShardJournal(ILoggingAdapter log, int shard) : IShardJourn
 {
     private readonly string _shard = ShardId.TextOf(shard);
 
-    public void Info(string text) => log.Info("shard {0}: {1}", _shard, text);
+    /// <summary>The message without its shard. One without fields is taken literally.</summary>
+    public static string TextOf(string template, object?[] fields) =>
+        fields is [] ? template : SemanticLogMessageFormatter.Instance.Format(template, fields.Select(field => field ?? ""));
 
-    public void Warning(string text) => log.Warning("shard {0}: {1}", _shard, text);
-
-    public void Error(Exception? cause, string text)
+    public void Write(LogLevel level, Exception? cause, string template, params object?[] fields)
     {
-        if (cause is null) log.Error("shard {0}: {1}", _shard, text);
-        else log.Error(cause, "shard {0}: {1}", _shard, text);
+        if (fields is []) template = template.Replace("{", "{{").Replace("}", "}}");
+        object[] all = [_shard, .. fields.Select(field => field ?? "")];
+        if (log.IsEnabled(level)) log.Log(level, cause, "shard {Shard}: " + template, all);
     }
 }

@@ -49,12 +49,24 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
     /// <summary>The preferred leader would pass the shard on again, so it is not balanced there.</summary>
     public bool SkipsPreferred { get; init; }
 
+    /// <summary>Null until the topology is known.</summary>
+    public Roster? Roster { get; init; }
+
+    /// <inheritdoc cref="Topology.TopologySnapshot.IsStoredAlone"/>
+    public bool IsStoredAlone { get; init; }
+
+    /// <summary>The topology's marks on nodes. They may be wrong or outdated (M12).</summary>
+    public ImmutableArray<Topology.NodeMark> Marks { get; init; } = [];
+
     public static ShardPlacement Of(int shard, Topology.TopologySnapshot topology)
     {
         var nodes = topology.Content.PlacementOf(shard);
         return new ShardPlacement(nodes, topology.Regions)
         {
-            Penalties = topology.Penalties, SkipsPreferred = shard == ShardId.Meta && !nodes.IsEmpty && !topology.IsUp(nodes[0]),
+            Penalties = topology.Penalties,
+            Marks = topology.Content.Life?.Marks ?? [],
+            Roster = Roster.Of(topology),
+            IsStoredAlone = topology.IsStoredAlone, SkipsPreferred = shard == ShardId.Meta && !nodes.IsEmpty && !topology.IsUp(nodes[0]),
         };
     }
 }

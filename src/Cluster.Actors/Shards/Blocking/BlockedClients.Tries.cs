@@ -32,7 +32,7 @@ internal sealed partial class BlockedClients
     {
         var client = call.Batch!;
         var batch = NewBatch(call);
-        (batch.Session, batch.Policy) = (client.Session, client.Policy);
+        (batch.Session, batch.Policy, batch.Database) = (client.Session, client.Policy, client[0].Database);
         var flags = client[0].Flags | CommandFlags.Try | (NeedsLastTry(call) ? CommandFlags.LastTry : 0);
         var header = new TryHeader(call.Id, call.Ticket);
         batch.Add(client[0].Kind, MemoryMarshal.AsBytes(new ReadOnlySpan<TryHeader>(in header)), call.Replaced ?? client.Value(0), flags);

@@ -125,11 +125,31 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         if (_calls.Count > 0 && HasWork) mailbox.Post(Shards.Wake.Instance);
     }
 
+    /// <summary>Takes over the calls of the previous actor. They keep their deadlines and their places in line.</summary>
+    public void Inherit()
+    {
+        while (_queue is not null && _queue.Inherited.TryDequeue(out var call))
+        {
+            call.Begin(this, call.Batch!, call.Id);
+            (call.Epoch, _lastId) = (0, Math.Max(_lastId, call.Id));
+            _calls.Add(call.Id, call);
+            if (call.Deadline != long.MaxValue) _deadlines.Add(call);
+            Retry(call, _unregistered);
+        }
+    }
+
     /// <summary>The actor stops. No try is in flight any more.</summary>
     public void Stop()
     {
         foreach (var call in _calls.Values.ToArray())
         {
+            if (services.HasSuccessor() && !IsOver(call))
+            {
+                _calls.Remove(call.Id);
+                _queue!.Inherited.Enqueue(call);
+                continue;
+            }
+
             if (IsUnknown(call.Failed)) call.Batch!.AdoptReplies(call.Failed!);
             else call.Batch!.SetError(0, ShardErrors.Stopping);
             Finish(call, mayBeRegistered: true);

@@ -17,7 +17,9 @@ internal sealed partial class WaitLines : IWaitOrder
     /// <summary>The keys whose elements the current try has left to earlier waiters.</summary>
     private readonly HashSet<KeyHash> _yielded = [];
 
+    private readonly ByteBuffer _head = new();
     private TryHeader _trying;
+    private int _database;
     private long _lastTicket;
 
     private static ReadOnlySpan<byte> TooManyWaiters => "ERR too many clients wait for keys of this shard"u8;
@@ -26,7 +28,7 @@ internal sealed partial class WaitLines : IWaitOrder
     {
         ApplyChanges();
         _yielded.Clear();
-        _trying = TryHeader.Of(batch);
+        (_trying, _database) = (TryHeader.Of(batch), batch[0].Database);
         // The reply with its ticket may have been lost.
         if (_trying.Ticket == 0 && _nodes.GetValueOrDefault(OriginOf(batch))?.Waiters.GetValueOrDefault(_trying.Id) is { } waiter)
             _trying = _trying with { Ticket = waiter.Ticket };
@@ -36,7 +38,7 @@ internal sealed partial class WaitLines : IWaitOrder
     {
         bool gathers = IsGathering();
         if (!gathers && _keys.Count == 0) return true;
-        var hash = context.Store.HashOf(key);
+        var hash = IdOf(key);
         var name = type == KeyType.Stream
             ? new LineName(WaitKind.Group, type, context.Store.HashOf(group))
             : new LineName(WaitKind.Pop, type, default);
@@ -50,7 +52,7 @@ internal sealed partial class WaitLines : IWaitOrder
 
     public bool IsClaimed(ReadOnlySpan<byte> key, KeyType type, long elements) =>
         _trying.Ticket == 0
-        && _keys.GetValueOrDefault(context.Store.HashOf(key))?.GetValueOrDefault(new(WaitKind.Pop, type, default))?.Demand >= elements;
+        && _keys.GetValueOrDefault(IdOf(key))?.GetValueOrDefault(new(WaitKind.Pop, type, default))?.Demand >= elements;
 
     /// <summary>Registers the waiter and completes its reply, or removes it. Returns false if the reply tells nothing about keys.</summary>
     /// <param name="count">See <see cref="WaitTerms.Count"/>.</param>
@@ -68,7 +70,7 @@ internal sealed partial class WaitLines : IWaitOrder
 
         // XREADGROUP writes even if it finds nothing. The consumers of two groups would wake each other for ever.
         foreach (var key in _changed)
-            if (context.Store.Find(key).Found) _changed.Remove(key);
+            if (context.Store.Databases.Find(key).Found) _changed.Remove(key);
         waiter ??= TryRegister(batch, NodeOf(id), reply, (int)Math.Min(count, int.MaxValue));
         if (waiter is null) return true;
         EndWakeUp(waiter);
@@ -101,6 +103,8 @@ internal sealed partial class WaitLines : IWaitOrder
         return ReplyDependency.Look(Lsn.None);
     }
 
+    private KeyHash IdOf(ReadOnlySpan<byte> key) => context.Store.Databases.IdOf(_database, key);
+
     private Guid OriginOf(CommandBatch batch) => (batch.Owner as ForwardOrigin)?.From ?? context.Self;
 
     private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply, int count)
@@ -119,7 +123,9 @@ internal sealed partial class WaitLines : IWaitOrder
         for (int key = reply.FirstKey; key < reply.FirstKey + reply.Keys; key++)
         {
             if (reply.Kind == WaitKind.Read) interest = context.Store.HashOf(arguments[key + reply.Keys]);
-            Join(waiter, LineOf(context.Store.HashOf(arguments[key]), new LineName(reply.Kind, reply.Type, interest)));
+            // No command waits for a client's string, so that type stands for a series of a journal.
+            var name = reply.Type == KeyType.String ? JournalKeys.HeadOf(arguments[key], arguments[reply.Group], _head) : arguments[key];
+            Join(waiter, LineOf(IdOf(name), new LineName(reply.Kind, reply.Type, interest)));
         }
 
         return waiter;

@@ -56,6 +56,8 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
 
     public void AllChanged() => _changed.UnionWith(_keys.Keys);
 
+    public void AllChanged(int database) => _changed.UnionWith(_keys.Keys.Where(key => key.Space == database));
+
     public void Leave(Guid node, long id)
     {
         if (_nodes.GetValueOrDefault(node)?.Waiters.GetValueOrDefault(id) is { } waiter) Remove(waiter);
@@ -172,7 +174,8 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     }
 
     private bool Holds(in KeyHash key, KeyType type) =>
-        context.Store.Find(key) is { Found: true } lookup && KeyTags.TypeOf(lookup.Tag) == type && !lookup.IsExpired(clock.Now);
+        context.Store.Databases.Find(key) is { Found: true } lookup
+        && KeyTags.TypeOf(lookup.Tag) == type && !lookup.IsExpired(clock.Now);
 
     /// <summary>The other voters and learners that have made that record durable.</summary>
     private int ReplicasWith(long lsn)

@@ -60,7 +60,7 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
     {
         var batch = CommandBatch.Rent();
         (batch.Owner, batch.Session, batch.Policy) = (this, _session, _parts[0].Policy);
-        foreach (var part in _parts) batch.Add(part[0].Kind, part.Key(0), part.Value(0), part[0].Flags);
+        foreach (var part in _parts) batch.AddCopy(part, 0);
         return batch;
     }
 }

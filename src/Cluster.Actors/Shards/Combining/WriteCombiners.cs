@@ -13,21 +13,14 @@ public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
 
     public CombinerCounters Counters { get; } = new();
 
-    /// <summary>
-    /// Whether the command is a write that does not wait and has a short reply. It must not delete a collection, because a shared record
-    /// would hide from a change feed that the key came and went.
-    /// </summary>
-    public static bool Suits(string command) => command is "set" or "setex" or "psetex" or "setnx" or "hset" or "hmset" or "hsetnx"
-        or "hincrby" or "lpush" or "rpush" or "lpushx" or "rpushx" or "sadd" or "zadd" or "zincrby" or "xadd" or "xack";
-
     /// <summary>On false the caller submits the batch itself.</summary>
     /// <param name="batch">
-    /// One command that <see cref="Suits"/>. Its connection has no other batch in flight, and submits none until this one completes.
+    /// One combinable command. Its connection has no other batch in flight, and submits none until this one completes.
     /// </param>
     public bool TrySubmit(int shard, CommandBatch batch)
     {
         if (WorkLoop.Current is not { } loop || batch.Policy != WritePolicy.Quorum) return false;
-        if (batch is not { Count: 1, IsExplicit: false, ArgumentBytes: <= ArgumentBytesMax }) return false;
+        if (batch is not { Count: 1, IsExplicit: false, Trace: null, ArgumentBytes: <= ArgumentBytesMax }) return false;
         bool isCall = batch[0].Kind == CommandKind.Call;
         if (!isCall && (batch[0].Kind != CommandKind.Set || (batch[0].Flags & CommandFlags.ReturnOld) != 0)) return false;
         ref var combiner = ref _combiners[2 * shard + (isCall ? 1 : 0)];

@@ -11,4 +11,7 @@ internal struct BatchProgress
 
     /// <summary>The batch needed a disk read, so later batches of its connection may complete first.</summary>
     public bool IsLate;
+
+    /// <summary>The GETs before this index count as hits or misses already. An MGET may start again (C35).</summary>
+    public int CountedGets;
 }

@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>
@@ -8,6 +10,7 @@ public struct Command
 {
     public CommandKind Kind;
     public CommandFlags Flags;
+    public byte Database;
     public int KeyOffset;
     public int KeyLength;
     public int ValueLength;
@@ -23,6 +26,13 @@ public struct Command
 
     public readonly int ValueOffset => KeyOffset + KeyLength;
 
+    internal readonly bool IsJoined => (Flags & CommandFlags.Joined) != 0 && Kind is CommandKind.Get or CommandKind.Exists;
+
+    internal readonly bool AcceptsAnyType => Kind == CommandKind.Get && (Flags & CommandFlags.AnyType) != 0;
+
+    /// <summary>A SET whose effect and reply do not depend on the key.</summary>
+    internal readonly bool IsPlainSet => Kind == CommandKind.Set && (Flags & ~CommandFlags.Expires) == 0;
+
     public readonly bool IsWrite =>
         Writes(Kind) && (Kind is not (CommandKind.Transaction or CommandKind.Call) || (Flags & CommandFlags.ReadsOnly) == 0);
 
@@ -30,5 +40,5 @@ public struct Command
     public static bool Writes(CommandKind kind) => CommandKinds.IsWrite(kind);
 
     /// <summary>Whether clients must not name the key.</summary>
-    public static bool IsReserved(ReadOnlySpan<byte> key) => Storage.Keys.SystemKeys.Contains(key) || Storage.Keys.PageKey.Is(key);
+    public static bool IsReserved(ReadOnlySpan<byte> key) => SpaceKeys.IsHidden(key) || SpaceKeys.HasHeader(key);
 }

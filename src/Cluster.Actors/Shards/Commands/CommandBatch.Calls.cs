@@ -31,6 +31,38 @@ public sealed partial class CommandBatch
         return new CommandArguments(bytes, ranges);
     }
 
+    internal int AddRequest(in KeyRequest request)
+    {
+        var (kind, flags) = ((CommandKind)request.Action, (CommandFlags)request.Options);
+        int numbers = CommandKinds.FixedBytes(kind, flags) / sizeof(long);
+        if (numbers == 0) return Add(kind, request.Key, request.Value, flags);
+        Span<byte> last = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(last, request.Last);
+        return AddWithNumber(kind, request.Key, request.Number, numbers == 2 ? last : request.Value, flags);
+    }
+
+    internal KeyRequest RequestAt(int index)
+    {
+        var (kind, flags) = (_commands[index].Kind, _commands[index].Flags);
+        var value = Value(index);
+        int fixedBytes = CommandKinds.FixedBytes(kind, flags);
+        return new KeyRequest((KeyAction)kind, Key(index), (KeyOptions)flags)
+        {
+            Number = fixedBytes > 0 ? BinaryPrimitives.ReadInt64LittleEndian(value) : 0,
+            Last = fixedBytes > sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(value[sizeof(long)..]) : 0,
+            Value = value[fixedBytes..],
+        };
+    }
+
+    internal void SetReply(int index, KeyReply reply)
+    {
+        if (reply.Kind == KeyReply.Shape.Ok) SetOk(index);
+        else if (reply.Kind == KeyReply.Shape.Nil) SetNil(index);
+        else if (reply.Kind == KeyReply.Shape.Integer) SetInteger(index, reply.Number);
+        else if (reply.Kind == KeyReply.Shape.Bulk) SetBulk(index, reply.Bytes);
+        else SetDataError(index, reply.Bytes);
+    }
+
     /// <summary>The encoded permissions of the call's user. Empty if the user may do everything.</summary>
     internal ReadOnlySpan<byte> CallerOf(int index)
     {

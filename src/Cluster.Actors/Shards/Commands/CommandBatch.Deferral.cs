@@ -27,7 +27,7 @@ public sealed partial class CommandBatch
 
     public void DeferFrom(int index)
     {
-        for (int i = index; i < Count; i++) ReplyAt(i) = new Reply { Kind = ReplyKind.Deferred };
+        for (int i = index; i < Count; i++) ReplyAt(i) = new Reply { Kind = ReplyKind.Deferred, Integer = ResumedReads.MarkIn(this, i) };
     }
 
     public void RefuseDeferred(ReadOnlySpan<byte> error)
@@ -41,12 +41,19 @@ public sealed partial class CommandBatch
     {
         var rest = Rent();
         rest.ReadOnly = ReadOnly;
+        rest.NoTouch = NoTouch;
         rest.MaxStalenessMicros = MaxStalenessMicros;
         rest.Policy = Policy;
         rest.Session = Session;
         rest.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
         for (int i = 0; i < Count; i++)
-            if (IsDeferred(i)) rest.Add(_commands[i].Kind, Key(i), Value(i), _commands[i].Flags);
+        {
+            if (!IsDeferred(i)) continue;
+            rest.Database = _commands[i].Database;
+            if (ReplyAt(i).Integer == 0) rest.Add(_commands[i].Kind, Key(i), Value(i), _commands[i].Flags);
+            else rest.AddWithNumber(_commands[i].Kind, Key(i), ReplyAt(i).Integer, flags: _commands[i].Flags);
+        }
+
         return rest;
     }
 

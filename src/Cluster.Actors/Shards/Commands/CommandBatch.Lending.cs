@@ -10,7 +10,7 @@ public sealed partial class CommandBatch
         for (int i = 0; i < Count; i++)
         {
             if (IsAnswered(i)) standIn.Add(_commands[i].Kind);
-            else standIn.Add(_commands[i].Kind, Key(i), Value(i), _commands[i].Flags);
+            else standIn.AddCopy(this, i);
         }
 
         SwapReplies(standIn);

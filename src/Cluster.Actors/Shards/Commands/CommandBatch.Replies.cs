@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Text;
 using System.Text.Unicode;
 
 namespace Cluster.Actors.Shards;
@@ -91,6 +92,8 @@ public sealed partial class CommandBatch
         ReplyAt(index) = new Reply { Kind = ReplyKind.Error, Offset = _replyBytes.Length, Length = text.Length };
         _replyBytes.Append(text);
     }
+
+    internal void SetError(int index, string text) => SetError(index, Encoding.UTF8.GetBytes(text));
 
     internal void SetNoMemory(int index) => SetError(index, "TRYAGAIN the node has no memory for the reply right now"u8);
 

@@ -19,11 +19,12 @@ public sealed partial class CommandBatch
 
     public void AddWatch(ReadOnlySpan<byte> key, WatchToken token)
     {
+        if (Database != 0) BinaryPrimitives.WriteInt32LittleEndian(_arguments.Reserve(sizeof(int)), -Database);
         var header = _arguments.Reserve(TransactionReader.WatchBytes);
         BinaryPrimitives.WriteInt32LittleEndian(header, key.Length);
         token.Write(header[4..]);
         _arguments.Append(key);
-        _commands[Count - 1].ValueLength += TransactionReader.WatchBytes + key.Length;
+        _commands[Count - 1].ValueLength = _arguments.Length - _commands[Count - 1].KeyOffset;
     }
 
     /// <param name="commands">The transaction's commands, or null. The caller keeps ownership.</param>
@@ -60,5 +61,17 @@ public sealed partial class CommandBatch
         var span = SetBulk(index, length);
         ReplyAt(index).Kind = ReplyKind.Array;
         return span;
+    }
+
+    /// <summary>Fills an empty batch with the commands of a transaction. Throws <see cref="CommandFormatException"/>.</summary>
+    internal void ReadTransaction(int index, CommandBatch commands)
+    {
+        var reader = new TransactionReader(Value(index));
+        while (reader.NextWatch())
+        {
+        }
+
+        commands.ReadCommands(reader.Commands);
+        if (commands.HasStamp) throw new CommandFormatException("the commands of a transaction have a stamp of their own");
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Actors.Shards.Core;
+using Cluster.Commands;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
@@ -9,25 +10,35 @@ namespace Cluster.Actors.Shards;
 /// The wire format of a batch, little-endian.
 /// Commands: u8 flags, u8 policy, u16 policy count, i32 count, then per command `u8 kind, u8 flags, u16 allowance, i32 key length, i32
 /// value length`, then all arguments (key, value, key, …).
-/// Flag bits: 0 read only, 1 a stamp follows the count, 2 an earlier attempt may have appended it, 3 the client named the write.
+/// Flag bits: 0 read only, 1 a stamp follows the count, 2 an earlier attempt may have appended it, 3 the client named the write,
+/// 4 each command's lengths are followed by `u8 database`, 6 its reads touch no key.
 /// Only the first command has the <see cref="ReplyAllowance"/>; the others have 0. A node that predates it defers nothing.
+/// With flag bit 7 the context of a trace comes right before the commands (feature level 7).
 /// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in order.
 /// </summary>
 public sealed partial class CommandBatch
 {
     private const int CommandsHeaderBytes = 8;
-    private const int CommandBytes = 12;
+    private const int DatabaseOffset = 12;
     private const byte ReadOnlyFlag = 1;
     private const byte StampFlag = 2;
     private const byte MayBeAppendedFlag = 4;
     private const byte ExplicitFlag = 8;
+    private const byte DatabasesFlag = 16;
+    private const byte NoTouchFlag = 64;
 
     /// <summary>16 session id, i64 sequence.</summary>
     private const int StampBytes = 24;
     private const int RepliesHeaderBytes = 4;
     private const int ReplyHeaderBytes = 16;
+    private const byte TraceFlag = 128;
 
-    public int EncodedCommandsBytes => CommandsHeaderBytes + (HasStamp ? StampBytes : 0) + Count * CommandBytes + _arguments.Length;
+    private int TraceBytes => Trace is { Travels: true } ? WriteTrace.ContextBytes : 0;
+
+    public int EncodedCommandsBytes =>
+        CommandsHeaderBytes + TraceBytes + (HasStamp ? StampBytes : 0) + Count * CommandBytes + _arguments.Length;
+
+    private int CommandBytes => DatabaseOffset + (_hasDatabases ? 1 : 0);
 
     public int EncodedRepliesBytes
     {
@@ -53,12 +64,12 @@ public sealed partial class CommandBatch
     internal void WriteCommandsHead(Span<byte> to)
     {
         to[..CommandsHeaderBytes].Clear();
-        to[0] = (byte)((ReadOnly ? ReadOnlyFlag : 0) | (HasStamp ? StampFlag : 0) | (MayBeAppended ? MayBeAppendedFlag : 0) | (IsExplicit
-            ? ExplicitFlag
-            : 0));
+        to[0] = (byte)((ReadOnly ? ReadOnlyFlag : 0) | (HasStamp ? StampFlag : 0) | (MayBeAppended ? MayBeAppendedFlag : 0)
+            | (IsExplicit ? ExplicitFlag : 0) | (_hasDatabases ? DatabasesFlag : 0) | (NoTouch ? NoTouchFlag : 0));
         to[1] = (byte)Policy.Kind;
         BinaryPrimitives.WriteUInt16LittleEndian(to[2..], (ushort)Policy.Count);
         BinaryPrimitives.WriteInt32LittleEndian(to[4..], Count);
+        if (TraceBytes > 0) to[0] |= TraceFlag;
         to = to[CommandsHeaderBytes..];
         if (HasStamp)
         {
@@ -67,6 +78,8 @@ public sealed partial class CommandBatch
             to = to[StampBytes..];
         }
 
+        if (TraceBytes > 0) Trace!.WriteContext(to);
+        to = to[TraceBytes..];
         for (int i = 0; i < Count; i++)
         {
             ref var command = ref _commands[i];
@@ -76,6 +89,7 @@ public sealed partial class CommandBatch
             if (i == 0) BinaryPrimitives.WriteUInt16LittleEndian(to[2..], Allowance.Bits);
             BinaryPrimitives.WriteInt32LittleEndian(to[4..], command.KeyLength);
             BinaryPrimitives.WriteInt32LittleEndian(to[8..], command.ValueLength);
+            if (_hasDatabases) to[DatabaseOffset] = command.Database;
             to = to[CommandBytes..];
         }
     }
@@ -123,13 +137,17 @@ public sealed partial class CommandBatch
     private int ReadHead(ReadOnlySpan<byte> from, bool isWhole = true)
     {
         if (from.Length < CommandsHeaderBytes) throw new CommandFormatException("a batch is shorter than its header");
-        byte flags = from[0];
+        _hasDatabases = (from[0] & DatabasesFlag) != 0;
+        NoTouch = (from[0] & NoTouchFlag) != 0;
+        int flags = from[0] & ~DatabasesFlag & ~NoTouchFlag;
         ReadOnly = (flags & ReadOnlyFlag) != 0;
         Policy = new WritePolicy((CommitPolicy)from[1], BinaryPrimitives.ReadUInt16LittleEndian(from[2..]));
         if (!Policy.IsValid) throw new CommandFormatException($"a batch has the unknown policy {from[1]} {Policy.Count}");
         int count = BinaryPrimitives.ReadInt32LittleEndian(from[4..]);
         from = from[CommandsHeaderBytes..];
         if ((flags & StampFlag) != 0) ReadStamp(ref from);
+        if ((flags & TraceFlag) != 0) ReadTrace(ref from);
+        flags &= TraceFlag - 1;
         MayBeAppended = (flags & MayBeAppendedFlag) != 0;
         IsExplicit = (flags & ExplicitFlag) != 0;
         if (flags > 15 || (!HasStamp && flags > ReadOnlyFlag)) throw new CommandFormatException($"a batch has unknown flags {flags}");
@@ -148,6 +166,8 @@ public sealed partial class CommandBatch
                 throw new CommandFormatException("a command's arguments are longer than the batch");
             if (value < CommandKinds.FixedBytes(kind, (CommandFlags)from[1]))
                 throw new CommandFormatException($"a command of kind {(byte)kind} lacks its arguments");
+            Database = _hasDatabases ? from[DatabaseOffset] : 0;
+            if (Database >= Databases.Count) throw new CommandFormatException($"a command names the database {Database}");
             ref var command = ref NewCommand(kind, (CommandFlags)from[1]);
             command.KeyOffset = (int)offset;
             command.KeyLength = key;
@@ -171,6 +191,13 @@ public sealed partial class CommandBatch
             {
             }
         }
+    }
+
+    private void ReadTrace(ref ReadOnlySpan<byte> from)
+    {
+        if (from.Length < WriteTrace.ContextBytes) throw new CommandFormatException("a batch is shorter than its trace context");
+        Trace = WriteTrace.Continue(from);
+        from = from[WriteTrace.ContextBytes..];
     }
 
     private void ReadStamp(ref ReadOnlySpan<byte> from)

@@ -26,6 +26,7 @@ public sealed partial class CommandBatch
     private readonly PooledBytes _arguments = new();
     private Command[] _commands = new Command[4];
     private int _holders;
+    private bool _hasDatabases;
 
     private CommandBatch()
     {
@@ -33,6 +34,9 @@ public sealed partial class CommandBatch
 
     /// <summary>The number of commands.</summary>
     public int Count { get; private set; }
+
+    /// <summary>The database of the commands and watches that are added from now on.</summary>
+    public int Database { get; set; }
 
     /// <summary>Bytes of all arguments.</summary>
     public int ArgumentBytes => _arguments.Length;
@@ -50,6 +54,9 @@ public sealed partial class CommandBatch
 
     /// <summary>Answer from the committed state of the replica on this node (the connection is in READONLY mode).</summary>
     public bool ReadOnly { get; set; }
+
+    /// <summary>Its reads are no uses of their keys. Only from feature level 7 on.</summary>
+    internal bool NoTouch { get; set; }
 
     /// <summary>
     /// For a READONLY batch: the maximum replica lag, or 0 for no limit. It is not forwarded, because the leader serves forwarded reads.
@@ -78,6 +85,9 @@ public sealed partial class CommandBatch
 
     /// <summary>The shard's bookkeeping while it holds the batch.</summary>
     internal BatchProgress Progress;
+
+    /// <summary>Null unless it is sampled. Set before submission (B1).</summary>
+    internal WriteTrace? Trace { get; set; }
 
     public ref readonly Command this[int index] => ref CommandAt(index);
 
@@ -121,6 +131,12 @@ public sealed partial class CommandBatch
         _arguments.Append(key);
         _arguments.Append(value);
         return Count - 1;
+    }
+
+    internal void AddCopy(CommandBatch from, int index)
+    {
+        Database = from[index].Database;
+        Add(from[index].Kind, from.Key(index), from.Value(index), from[index].Flags);
     }
 
     /// <summary>Appends a command whose value begins with a number.</summary>
@@ -192,7 +208,8 @@ public sealed partial class CommandBatch
     {
         if (Count == _commands.Length) Array.Resize(ref _commands, _commands.Length * 2);
         ref var command = ref _commands[Count++];
-        command = new Command { Kind = kind, Flags = flags, KeyOffset = _arguments.Length };
+        command = new Command { Kind = kind, Flags = flags, Database = (byte)Database, KeyOffset = _arguments.Length };
+        _hasDatabases |= Database != 0;
         HasWrite |= command.IsWrite;
         return ref command;
     }
@@ -201,8 +218,8 @@ public sealed partial class CommandBatch
     {
         _arguments.Reset();
         ResetReplies();
-        Count = 0;
-        ReadOnly = false;
+        (Count, Database, _hasDatabases) = (0, 0, false);
+        ReadOnly = NoTouch = false;
         MaxStalenessMicros = 0;
         HasWrite = false;
         Policy = default;
@@ -212,6 +229,7 @@ public sealed partial class CommandBatch
         OwnerTag = 0;
         Shard = 0;
         Progress = default;
+        Trace = null;
         ArgumentsAt = null;
         MissingArguments = 0;
         ResetSession();

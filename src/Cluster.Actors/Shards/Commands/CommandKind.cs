@@ -3,25 +3,25 @@ namespace Cluster.Actors.Shards;
 /// <summary>What a command asks of one shard. Values travel between nodes: append only.</summary>
 public enum CommandKind : byte
 {
-    /// <summary>Key → bulk or nil.</summary>
-    Get = 1,
+    /// <summary>Key, and the i64 mark of <see cref="ResumedReads"/> if it continues an MGET → bulk or nil.</summary>
+    Get = KeyAction.Get,
 
     /// <summary>
     /// Key, value, optionally <see cref="CommandFlags.IfAbsent"/> or <see cref="CommandFlags.IfPresent"/> → ok, or nil if the condition
     /// failed.
     /// </summary>
-    Set = 2,
+    Set = KeyAction.Set,
 
     /// <summary>Key → integer 1 or 0.</summary>
-    Delete = 3,
+    Delete = KeyAction.Delete,
 
     /// <summary>Key → integer 1 or 0.</summary>
-    Exists = 4,
+    Exists = KeyAction.Exists,
 
     /// <summary>Several keys and values of this shard, written as one atomic record → ok.</summary>
     SetMany = 5,
 
-    /// <summary>No key → integer: the number of keys of this shard.</summary>
+    /// <summary>No key → integer: the number of the database's keys in this shard.</summary>
     Count = 6,
 
     /// <summary>No key → ok. One record removes every key of this shard.</summary>
@@ -31,39 +31,39 @@ public enum CommandKind : byte
     /// Key → integer: ms until it expires, -1 if it never does, -2 if there is no such key. With <see cref="CommandFlags.Absolute"/> ms
     /// since 1970 instead, with <see cref="CommandFlags.Seconds"/> rounded to seconds.
     /// </summary>
-    TimeToLive = 8,
+    TimeToLive = KeyAction.TimeToLive,
 
     /// <summary>Key, i64 → integer: the sum. The expiry stays.</summary>
-    Increment = 9,
+    Increment = KeyAction.Increment,
 
     /// <summary>Key, bytes → integer: the new length. The expiry stays.</summary>
-    Append = 10,
+    Append = KeyAction.Append,
 
     /// <summary>Key, i64 offset and bytes that overwrite the value from there on → integer: the new length. The expiry stays.</summary>
-    SetRange = 11,
+    SetRange = KeyAction.SetRange,
 
     /// <summary>Key, i64 first and i64 last byte, negative ones counted from the end → bulk.</summary>
-    GetRange = 12,
+    GetRange = KeyAction.GetRange,
 
     /// <summary>Key → integer: bytes of the value, 0 without one.</summary>
-    Length = 13,
+    Length = KeyAction.Length,
 
     /// <summary>
     /// Key, i64 time as for <see cref="CommandFlags.Expires"/> → integer 1 or 0. IfAbsent and IfPresent test for an existing expiry;
     /// <see cref="CommandFlags.IfLater"/> and <see cref="CommandFlags.IfSooner"/> compare with it. A past time deletes the key.
     /// </summary>
-    Expire = 14,
+    Expire = KeyAction.Expire,
 
     /// <summary>Key → integer: 1 if an expiry was removed.</summary>
-    Persist = 15,
+    Persist = KeyAction.Persist,
 
     /// <summary>Key → bulk or nil; the key is deleted.</summary>
-    GetDelete = 16,
+    GetDelete = KeyAction.GetDelete,
 
     /// <summary>
     /// Key, and a new i64 expiry with <see cref="CommandFlags.Expires"/> → bulk or nil. Without the flag the expiry is removed.
     /// </summary>
-    GetExpire = 17,
+    GetExpire = KeyAction.GetExpire,
 
     /// <summary>
     /// Commands of this shard and watches, see <see cref="TransactionReader"/> → array of the replies, or nil if a watched key has changed.
@@ -127,6 +127,10 @@ internal static class CommandKinds
     public static bool IsKnown(CommandKind kind) =>
         kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.CountReplicas);
 
+    /// <summary>It is a <see cref="KeyRequest"/>.</summary>
+    public static bool IsRequest(CommandKind kind) =>
+        kind is (>= CommandKind.Get and <= CommandKind.Exists) or (>= CommandKind.TimeToLive and <= CommandKind.GetExpire);
+
     /// <summary>It may append a record.</summary>
     public static bool IsWrite(CommandKind kind) =>
         kind is CommandKind.Set or CommandKind.Delete or CommandKind.SetMany or CommandKind.FlushAll
@@ -140,15 +144,6 @@ internal static class CommandKinds
             or CommandKind.GetDelete or CommandKind.GetExpire => true,
         CommandKind.Set => (flags & CommandFlags.ReturnOld) != 0,
         _ => false,
-    };
-
-    /// <summary>It fails on a key that holds a collection.</summary>
-    public static bool NeedsString(CommandKind kind, CommandFlags flags) => kind switch
-    {
-        CommandKind.Get => (flags & CommandFlags.AnyType) == 0,
-        CommandKind.GetRange or CommandKind.Length => true,
-        CommandKind.Expire or CommandKind.Persist => false,
-        _ => NeedsValue(kind, flags),
     };
 
     /// <summary>The length of the fixed prefix of the command's value.</summary>
@@ -170,34 +165,37 @@ internal static class CommandKinds
 public enum CommandFlags : byte
 {
     None = 0,
-    IfAbsent = 1,
-    IfPresent = 2,
+    IfAbsent = KeyOptions.IfAbsent,
+    IfPresent = KeyOptions.IfPresent,
 
     /// <summary>
     /// The value starts with its expiry, i64 little-endian µs: since 1970 or, if negative, relative to the leader's clock.
     /// </summary>
-    Expires = 4,
+    Expires = KeyOptions.Expires,
 
     /// <summary>Set answers the value that was there before, or nil, instead of ok.</summary>
-    ReturnOld = 8,
+    ReturnOld = KeyOptions.ReturnOld,
 
     /// <summary>Set leaves the key's expiry as it is.</summary>
-    KeepExpiry = 16,
+    KeepExpiry = KeyOptions.KeepExpiry,
 
     /// <summary>Expire only if the new expiry is later. No expiry counts as the latest.</summary>
-    IfLater = 32,
+    IfLater = KeyOptions.IfLater,
 
     /// <summary>Expire only if the new expiry is earlier.</summary>
-    IfSooner = 64,
+    IfSooner = KeyOptions.IfSooner,
 
     /// <summary>TimeToLive returns the time since 1970.</summary>
-    Absolute = 8,
+    Absolute = KeyOptions.Absolute,
 
     /// <summary>TimeToLive returns seconds.</summary>
-    Seconds = 16,
+    Seconds = KeyOptions.Seconds,
 
     /// <summary>The Transaction or Call contains no write.</summary>
     ReadsOnly = 1,
+
+    /// <summary>The FlushAll spares the other databases. A node that predates this flag has no others.</summary>
+    OneDatabase = ReadsOnly,
 
     /// <summary>The reply of the Call is in RESP3.</summary>
     Resp3 = 2,
@@ -215,12 +213,12 @@ public enum CommandFlags : byte
     Withdrawn = 32,
 
     /// <summary>Get answers nil for a key that is no string, as MGET does.</summary>
-    AnyType = 1,
+    AnyType = KeyOptions.AnyType,
 
     /// <summary>For GetExpire with the invalid time 0: the client's time was not an integer.</summary>
-    NotANumber = 1,
+    NotANumber = KeyOptions.NotANumber,
 
-    /// <summary>This Get belongs to the same MGET as the previous command.</summary>
+    /// <summary>This Get or Exists belongs to the same client command as the previous one.</summary>
     Joined = 128,
 }
 

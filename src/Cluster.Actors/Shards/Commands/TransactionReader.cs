@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Commands;
 
 namespace Cluster.Actors.Shards;
 
@@ -25,6 +26,7 @@ public readonly record struct WatchToken(long Term, long Lsn)
 /// <summary>
 /// The value of a <see cref="CommandKind.Transaction"/>, little-endian: `i32 watches`, per watch `i32 key length, i64 term, i64 LSN, key`,
 /// then the commands as <see cref="CommandBatch.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
+/// A watch in a database other than 0 follows an i32 with the negated database.
 /// </summary>
 public ref struct TransactionReader
 {
@@ -45,6 +47,8 @@ public ref struct TransactionReader
 
     public ReadOnlySpan<byte> Key { get; private set; }
 
+    public int Database { get; private set; }
+
     public WatchToken Token { get; private set; }
 
     /// <summary>False at the end; then <see cref="Commands"/> may be read.</summary>
@@ -52,6 +56,8 @@ public ref struct TransactionReader
     {
         if (_watches == 0) return false;
         _watches--;
+        Database = BinaryPrimitives.TryReadInt32LittleEndian(_rest, out int first) && first is < 0 and > -Databases.Count ? -first : 0;
+        if (Database != 0) _rest = _rest[sizeof(int)..];
         if (_rest.Length < WatchBytes) throw new CommandFormatException("a watch is truncated");
         int key = BinaryPrimitives.ReadInt32LittleEndian(_rest);
         if (key < 0 || key > _rest.Length - WatchBytes) throw new CommandFormatException("a watch is longer than its transaction");

@@ -62,12 +62,6 @@ public enum EffectKind : byte
     /// <summary><see cref="Effect.Configuration"/> is committed. It has been in effect since its append.</summary>
     ConfigurationCommitted,
 
-    /// <summary>
-    /// So many voters may have lost acknowledged records (S3) that no leader can be elected. The operator must run `cluster repair
-    /// --accept-loss`. Local reads of committed data continue. Emitted once per occurrence.
-    /// </summary>
-    MajorityDoubtful,
-
     /// <summary>Leadership is confirmed for all read tickets up to <see cref="Effect.Ticket"/> (R7).</summary>
     ReadsConfirmed,
 

@@ -12,6 +12,9 @@ internal sealed class MemberProgress(Member member, bool voter)
 
     public bool IsVoter { get; set; } = voter;
 
+    /// <summary>No reply waits for it. It still counts in every quorum and policy.</summary>
+    public bool IsAbsent { get; set; }
+
     /// <summary>Number of its region; -1: none.</summary>
     public int Region { get; set; } = -1;
 

@@ -57,7 +57,7 @@ public sealed class ReleaseQueue<T>
         TakeFulfilled();
     }
 
-    /// <summary>Takes an item whose policy the new configuration cannot meet. Its records stay, so its outcome is unknown.</summary>
+    /// <summary>Takes an item whose policy the present members cannot meet. Its records stay, so its outcome is unknown.</summary>
     public bool TryTakeImpossible([MaybeNullWhen(false)] out T item, out PolicyShortage shortage)
     {
         bool found = _unfulfilled.TryTakeImpossible(out Entry entry, out shortage);

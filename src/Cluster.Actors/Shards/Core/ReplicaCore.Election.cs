@@ -92,7 +92,6 @@ public sealed partial class ReplicaCore
     {
         if (_stopped || from == _self)
             return;
-        NoteDoubt(from, reply.Doubtful);
         if (reply.Term > _term)
         {
             AdoptTerm(reply.Term, leader: null, now);
@@ -221,7 +220,7 @@ public sealed partial class ReplicaCore
     {
         if (_role != ReplicaRole.Candidate || _vote != _self)
             return;
-        if (IsSoleVoter)
+        if (IsSoleVoter || _alone?.Term == _term)
             Win(now);
         else
             AskForVotes(preVote: false);

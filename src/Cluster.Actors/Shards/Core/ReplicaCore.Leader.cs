@@ -40,6 +40,8 @@ public sealed partial class ReplicaCore
         _noOp = lsn;
         _last = lsn;
         _terms.Append(_term, lsn);
+        if (_alone is { } alone && alone.Term == _term)
+            AppendConfiguration(alone.Configuration);
         foreach (MemberProgress member in _members)
             SendNotice(member, now, resigned: false);
         Finish();

@@ -36,7 +36,7 @@ public enum MembershipVerdict : byte
 
 // Membership on the leader's side (R9).
 // Invariant V1: a configuration is appended only after the previous one and a record of this term are committed. So two configurations in
-// effect differ by one voter, and their majorities overlap.
+// effect differ by one voter, and their majorities overlap. The exception follows a roll call, which has shown that no majority is left.
 // Invariant V2: an incarnation is issued once, because the configuration stores the highest. A replica learns its incarnation only after
 // the commit, so no truncation can revoke it.
 // Invariant V3: the voters change only while a majority of the resulting voters is reachable and intact. So removing a healthy voter
@@ -104,12 +104,17 @@ public sealed partial class ReplicaCore
         Unpark(now);
         if (!IsMajorityHeard(next, now) && _settings.Planted != PlantedBug.ConfigurationBeforeNoOp)
             return MembershipVerdict.NoMajorityHeard;
+        AppendConfiguration(next);
+        Finish();
+        return verdict;
+    }
+
+    private void AppendConfiguration(Configuration next)
+    {
         _changing = true;
         ref Effect effect = ref _effects.Add(EffectKind.AppendConfiguration);
         effect.Term = _term;
         effect.Configuration = next;
-        Finish();
-        return verdict;
     }
 
     /// <summary>V3. Always true for a change that affects only learners.</summary>

@@ -50,7 +50,16 @@ public sealed partial class ReplicaCore
         }
     }
 
-    /// <summary>What the newest configuration lacks to ever meet the policy. Check it before appending.</summary>
+    /// <summary>Only <see cref="ShortageOf"/> reads it, so it can fail a write but never acknowledge one.</summary>
+    internal void SetAbsent(int index, bool isAbsent)
+    {
+        if (_members[index].IsAbsent == isAbsent)
+            return;
+        _members[index].IsAbsent = isAbsent;
+        ProgressVersion++;
+    }
+
+    /// <summary>What the newest configuration, without its absent members, lacks to meet the policy. Check it before appending.</summary>
     public PolicyShortage ShortageOf(WritePolicy policy)
     {
         int available = policy.Kind switch
@@ -59,7 +68,31 @@ public sealed partial class ReplicaCore
             CommitPolicy.Regions => RegionsOfVoters(),
             _ => int.MaxValue,
         };
-        return available >= policy.Count ? PolicyShortage.None : new PolicyShortage(policy.Kind, policy.Count, available);
+        return available >= policy.Count ? OutageOf(policy) : new PolicyShortage(policy.Kind, policy.Count, available);
+    }
+
+    private PolicyShortage OutageOf(WritePolicy policy)
+    {
+        int present = 0, absent = 0, voters = Configuration.Voters.Length;
+        ulong regions = 0;
+        foreach (MemberProgress member in _members)
+        {
+            if (member is { IsVoter: true, IsAbsent: true })
+                absent++;
+            else if (member.IsVoter)
+                (present, regions) = (present + 1, member.Region < 0 ? regions : regions | 1UL << member.Region);
+        }
+
+        if (absent == 0)
+            return PolicyShortage.None;
+        if (Configuration.IsVoter(_self) && RegionOf(_self) is >= 0 and var own)
+            regions |= 1UL << own;
+        return policy.Kind switch
+        {
+            CommitPolicy.All => PolicyShortage.OfReachable(policy.Kind, voters, voters - absent),
+            CommitPolicy.Regions => PolicyShortage.OfReachable(policy.Kind, policy.Count, System.Numerics.BitOperations.PopCount(regions)),
+            _ => PolicyShortage.OfReachable(policy.Kind, policy.Count, present),
+        };
     }
 
     /// <summary>The highest LSN that is durable on that many other voters.</summary>

@@ -250,14 +250,9 @@ public sealed partial class ReplicaCore
         if (now >= _electionAt)
         {
             if (_role == ReplicaRole.Learner)
-            {
                 _electionAt = now + ElectionDelay();
-                AskForDoubt();
-            }
             else
-            {
                 Campaign(now);
-            }
         }
 
         TryPull(now);

@@ -47,7 +47,7 @@ public sealed record ReplicaStart
     /// </summary>
     public bool Counts { get; init; } = true;
 
-    /// <summary>The topology names another node for the shard. An incomplete log then cannot prove that this is the only voter.</summary>
+    /// <summary>The cluster has other nodes. An incomplete log then cannot prove that this is the only voter.</summary>
     public bool IsPlacedElsewhere { get; init; }
 
     /// <summary>The replica is marked as diverged (<see cref="EffectKind.Diverged"/>) and starts stopped.</summary>

@@ -62,14 +62,23 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
     };
 }
 
-/// <summary>The other voters (ack-n) or regions that a policy needs, and those that the configuration has.</summary>
+/// <summary>The voters (all), other voters (ack-n) or regions that a policy needs, and those that there are.</summary>
 public readonly record struct PolicyShortage(CommitPolicy Kind, int Needed, int Available)
 {
     public static readonly PolicyShortage None;
 
     public bool IsNone => Needed == 0;
 
-    public override string ToString() => Kind == CommitPolicy.Regions
-        ? $"regions {Needed} needs voters in {Needed} regions, there are {Available}"
-        : $"ack-n {Needed} needs {Needed} voters beside the leader, there are {Available}";
+    /// <summary>The configuration has enough of them.</summary>
+    private bool IsOutage { get; init; }
+
+    internal static PolicyShortage OfReachable(CommitPolicy kind, int needed, int reachable) =>
+        reachable >= needed ? None : new PolicyShortage(kind, needed, reachable) { IsOutage = true };
+
+    public override string ToString() => Kind switch
+    {
+        CommitPolicy.Regions => $"regions {Needed} needs voters in {Needed} regions",
+        CommitPolicy.All => $"all needs {Needed} voters",
+        _ => $"ack-n {Needed} needs {Needed} voters beside the leader",
+    } + (IsOutage ? $", but only {Available} can be reached: CLUSTER PLACEMENT lists unreachable nodes" : $", there are {Available}");
 }

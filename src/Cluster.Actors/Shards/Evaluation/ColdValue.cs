@@ -9,6 +9,12 @@ namespace Cluster.Actors.Shards;
 /// <param name="Page">The keys of a scan.</param>
 internal readonly record struct ColdValue(int Command, ValueLocation Location, ValuePin? Pin, long Now = 0, ScanPage? Page = null)
 {
+    /// <summary>Where the command's database was at the lookup.</summary>
+    public int Space { get; init; }
+
+    /// <summary>Set in place of the location for a string that has pages.</summary>
+    public ColdString? Text { get; init; }
+
     public static ColdValue Of(ShardStore store, int command, ValueLocation location) => new(command, location, store.Pin(location));
 
     public static void Release(IEnumerable<ColdValue> values)
@@ -17,6 +23,7 @@ internal readonly record struct ColdValue(int Command, ValueLocation Location, V
         {
             value.Pin?.Dispose();
             value.Page?.Dispose();
+            value.Text?.Dispose();
         }
     }
 }

@@ -18,8 +18,6 @@ internal sealed partial class CommandEvaluator
     /// <summary>A script's arguments are its name, the number of its keys, and the keys.</summary>
     private const int FirstKeyOfScript = 3;
 
-    private readonly RunCursor _run = new();
-
     private enum RunKind
     {
         None,
@@ -27,18 +25,18 @@ internal sealed partial class CommandEvaluator
         Scripts,
     }
 
-    /// <summary>The end of the run that begins at that command. Its commands are of one kind, and all read or all write.</summary>
+    /// <summary>The end of the run that begins at that command. They share kind and database, and all read or all write.</summary>
     private int EndOfRun(CommandBatch batch, int from, out RunKind kind)
     {
         kind = RunKind.None;
-        if (batch[from].Kind != CommandKind.Call || from == batch.Count - 1 || _fetched is not null || Finished is not null) return from;
+        if (batch[from].Kind != CommandKind.Call || from == batch.Count - 1 || _fetched is not null) return from;
         kind = RunKindOf(batch, from, out int arguments);
         if (kind == RunKind.None) return from;
         int end = from + 1;
         for (; end < batch.Count && end - from < RunCommandsMax; end++)
         {
             if (batch[end].IsWrite != batch[from].IsWrite || RunKindOf(batch, end, out int count) != kind) break;
-            if ((arguments += count) > RunArgumentsMax) break;
+            if (batch[end].Database != batch[from].Database || (arguments += count) > RunArgumentsMax) break;
         }
 
         return end;
@@ -55,7 +53,7 @@ internal sealed partial class CommandEvaluator
             return RunKind.None;
         var arguments = batch.CallArguments(index);
         count = arguments.Count;
-        return _nested.Find(arguments[0]) switch
+        return DataCommands.Find(arguments[0]) switch
         {
             {
                 Keys.IsSingle: true,
@@ -74,13 +72,13 @@ internal sealed partial class CommandEvaluator
     private int EvaluateRun(CommandBatch batch, RunKind kind, int from, int end, ref ReplyDependency dependency)
     {
         int replyLength = batch.ReplyLength;
-        Open(KeyView.Newest, batch, _clock.Now);
+        Runner.Open(KeyView.Newest, batch, _clock.Now);
         try
         {
             if (!(kind == RunKind.Scripts ? TryRunScripts(batch, from, ref end, out var own) : TryRunCommands(batch, from, end, out own)))
                 return Drop();
             int last = end - 1;
-            own = AppendStaged(batch, last, this, own);
+            own = AppendStaged(batch, last, Runner, own, isRun: true);
             if (batch.IsRefused(last)) return Drop();
             if (batch[last].AppendedLsn != 0) batch.ShareRecord(from, last);
             // A command that may have seen an earlier one's write has seen pending data. It waits for the commit under every policy.
@@ -90,13 +88,12 @@ internal sealed partial class CommandEvaluator
         }
         catch (CommandInterruptedException)
         {
-            _staged.Missing?.Release();
-            _staged.Missing = null;
+            _staged.TakeMissing()?.Release();
             return Drop();
         }
         finally
         {
-            (Keyspace.KeepsOpen, Keyspace.Run, _run.Batch) = (false, null, null);
+            Keyspace.KeepsOpen = false;
             _staged.Close();
         }
 
@@ -111,15 +108,14 @@ internal sealed partial class CommandEvaluator
     {
         own = ReplyDependency.None;
         var key = batch.CallArguments(from)[1];
-        (Keyspace.Run, _run.Batch, _run.End) = (_run, batch, end);
         for (int i = from; i < end; i++)
         {
-            if ((i - from) % CommandPrefetch.CommandsMax == 0) Prefetch.Fetch(batch, i, end);
-            _run.Index = i;
-            _staged.HasReadWrites |= Keyspace.KeepsOpen;
+            bool wasOpen = Keyspace.KeepsOpen;
+            _staged.HasReadWrites |= wasOpen;
             var nextKey = i + 1 < end ? batch.CallArguments(i + 1)[1] : default;
             Keyspace.KeepsOpen = i + 1 < end && key.SequenceEqual(nextKey);
             if (!TryRunPart(batch, i, out own)) return false;
+            if (wasOpen) _staged.Accesses.NoteReuse(batch[i].Database, key);
             key = nextKey;
         }
 
@@ -135,8 +131,7 @@ internal sealed partial class CommandEvaluator
         own = ReplyDependency.None;
         for (int i = from; i < end; i++)
         {
-            if ((i - from) % CommandPrefetch.CommandsMax == 0) Prefetch.Fetch(batch, i, end);
-            _stagedExpiryBase = ExpiryBase(_staged.ClusterTime = _clock.Now);
+            _staged.ClusterTime = _clock.Now;
             if (!TryRunPart(batch, i, out own)) return false;
             if (_staged.Writes.HasStringOrDelete || Keyspace.Scripts.HasLogLines) end = i + 1;
         }
@@ -148,22 +143,7 @@ internal sealed partial class CommandEvaluator
     private bool TryRunPart(CommandBatch batch, int index, out ReplyDependency own)
     {
         own = ReplyDependency.None;
-        return Limiter.Admits(batch, index) && TryRunStaged(batch, index, out own) && !batch.IsRefused(index)
-            && (batch.ReplyLength <= LongReplies.BytesMax / 2 || !batch[index].IsWrite);
-    }
-
-    private sealed class RunCursor : ICommandRun
-    {
-        public CommandBatch? Batch { get; set; }
-
-        public int Index { get; set; }
-
-        public int End { get; set; }
-
-        public bool TryPeek(int distance, out CommandArguments command)
-        {
-            command = Index + distance < End ? Batch!.CallArguments(Index + distance) : default;
-            return Index + distance < End;
-        }
+        return Limiter.Admits(batch, index) && Runner.TryRun(batch, index, out own) && !batch.IsRefused(index)
+            && (batch.ReplyLength <= ReplyAllowance.BytesMax || !batch[index].IsWrite);
     }
 }

@@ -1,39 +1,63 @@
-using System.Buffers.Binary;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Evaluates batches on the leader against committed and pending state. Owned by the shard's actor. Replies are written immediately, and
-/// the returned dependency says when they may be released (R7, R10). Evaluation pauses at the first command that needs a value from disk.
-/// Each command is evaluated completely or not at all.
+/// Evaluates batches on the leader against committed and pending state, and appends their records. Owned by the shard's actor.
+/// Replies are written immediately, and the returned dependency says when they may be released (R7, R10).
+/// Each command is evaluated completely or not at all. GET and plain SET are not staged, which saves a copy of their values.
 /// </summary>
 internal sealed partial class CommandEvaluator
 {
     private readonly ShardStore _store;
     private readonly HybridClock _clock;
     private readonly WritePolicy _defaultPolicy;
-    private KeyOperation[] _operations = new KeyOperation[16];
+    private readonly MemoryGate _gate;
+    private readonly StagedKeys _staged;
+    private readonly SessionRecords _sessions;
+
+    // Those of the batch that is being evaluated.
     private Term _term;
     private WritePolicy _policy;
+    private ValueFetch? _fetched;
 
-    public CommandEvaluator(ShardStore store, HybridClock clock, WritePolicy defaultPolicy)
+    public CommandEvaluator(
+        ShardStore store, HybridClock clock, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null, ShardCell? cell = null,
+        DataGate? data = null)
     {
-        (_store, _clock, _defaultPolicy) = (store, clock, defaultPolicy);
-        Limiter = new ReplyLimiter(store, new ReplyMemory(TimeProvider.System));
-        _nested = new NestedCommands(this);
-        _staged = new StagedKeys(store, clock, _nested);
-        _nested.Keyspace = _staged.Keyspace;
-        _reply = new ReplyBuffer(_staged.Keyspace);
+        (_store, _clock, _defaultPolicy, _gate) = (store, clock, defaultPolicy, new MemoryGate(store, cell));
+        _staged = new StagedKeys(store, clock) { Gate = _gate };
+        if (cell is not null) _staged.Accesses.Traffic = cell.Traffic;
+        _watched = new WatchedKeys(store.Databases);
+        _sessions = new SessionRecords(store, clock, _staged, _gate);
+        Limiter = new ReplyLimiter(store, replyMemory ?? new ReplyMemory(TimeProvider.System));
+        Runner = new CommandRunner(_staged, Limiter, fault =>
+            Journal?.Error(fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`"))
+        {
+            Gate = data,
+        };
     }
 
-    public ReplyLimiter Limiter { get; init; }
+    public ReplyLimiter Limiter { get; }
 
-    public CommandPrefetch Prefetch => field ??= new CommandPrefetch(_store, Keyspace);
+    public CommandRunner Runner { get; }
+
+    public Keyspace Keyspace => _staged.Keyspace;
+
+    public LongReplies RecentReplies => _sessions.RecentReplies;
+
+    public IShardJournal? Journal { get; init; }
+
+    public ShardEvents? Events { get; init => (field, _staged.Events.Broker) = (value, value?.Broker); }
+
+    /// <summary>Asked within a batch that has written <see cref="BurstBytes"/> more than its arguments, as SETBIT or APPEND can.</summary>
+    public Func<bool> MayWrite { get; init; } = static () => true;
+
+    public long BurstBytes { get; init; }
 
     /// <summary>The shards of the cluster. A script may use only the keys of its own.</summary>
     public int Shards { get => _staged.Shards; init => _staged.Shards = value; }
@@ -44,370 +68,304 @@ internal sealed partial class CommandEvaluator
     /// <inheritdoc cref="Keyspace.AllowsEndBuffers"/>
     public Func<bool> AllowsEndBuffers { get => Keyspace.AllowsEndBuffers; init => Keyspace.AllowsEndBuffers = value; }
 
-    /// <summary>Cluster time. It stands still within a staged evaluation.</summary>
-    private long Now => _staged.IsOpen ? _staged.ClusterTime : _clock.Now;
+    /// <inheritdoc cref="ShardServices.AllowsPages"/>
+    public Func<bool> AllowsPages { get => _sessions.AllowsPages; init => _sessions.AllowsPages = value; }
 
-    /// <summary>The values of the last evaluation that are still to be read; their commands have no reply yet.</summary>
-    public List<ColdValue> Cold { get; } = [];
+    /// <inheritdoc cref="StagedKeys.TurnSteps"/>
+    public long TurnSteps { get => _staged.TurnSteps; set => _staged.TurnSteps = value; }
 
-    /// <summary>
-    /// The error for the next batch if its commit policy cannot be met, otherwise null. A write that an earlier attempt may have appended
-    /// is looked up first. Only writes that were not appended get the error.
-    /// </summary>
-    public byte[]? Impossible { get; set; }
+    public bool IsTurnSpent => TurnSteps > StepsMax;
 
-    /// <summary>The last evaluation appended the delete of an expired key, possibly for a read.</summary>
-    public bool HasExpired { get; private set; }
+    private PagedStrings Paged => new(_store, isNewest: true, _fetched);
 
-    /// <summary>
-    /// Evaluates the commands from <paramref name="from"/> and adds their dependencies. Returns the index of the first command that needs
-    /// values (<see cref="TakeWanted"/>), a worker or another turn, or the command count.
-    /// </summary>
-    /// <param name="fetched">Values read for this batch. Only those that are still current are used.</param>
-    public int Evaluate(CommandBatch batch, int from, Term term, ValueFetch? fetched, ref ReplyDependency dependency)
+    /// <summary>Cluster time, read when a client's command first needs it. So all its keys expire at one time. 0 resets it.</summary>
+    private long CommandTime { get => field == 0 ? field = _clock.Now : field; set; }
+
+    /// <param name="held">Where an earlier evaluation has stopped. Of its fetched values, only those that are current are used.</param>
+    /// <param name="finished">The result of the next command, if a worker has run it.</param>
+    /// <param name="impossible">If the commit policy cannot be met: the error for the writes that no earlier attempt has appended.</param>
+    public Evaluation Evaluate(
+        CommandBatch batch, Term term, HeldBatch? held = null, LongCommand? finished = null, byte[]? impossible = null)
     {
-        if (from == 0) batch.NoteDispatch();
-        Cold.Clear();
-        HasExpired = NeedsWorker = NeedsTurn = MayUseWorker = false;
-        _term = term;
-        _policy = batch.Policy.Or(_defaultPolicy);
-        _fetched = fetched;
-        _hasDataWrite = null;
-        if (term != _watchedTerm) ForgetWatches(term);
-        if (IsOvertaken(batch, from))
+        var (began, dependency, cold) = (held?.Next ?? 0, held?.Dependency ?? ReplyDependency.None, held?.Cold);
+        if (began == 0) batch.NoteDispatch();
+        if (term != _term) _watched.Clear();
+        (_term, _policy, _fetched, CommandTime) = (term, batch.Policy.Or(_defaultPolicy), held?.Fetch, 0);
+        _sessions.Begin(term, _policy);
+        Runner.Gate?.Begin(batch);
+        if (_sessions.IsOvertaken(batch, began))
         {
-            Abandon(batch, from);
-            return batch.Count;
+            SessionRecords.Abandon(batch, began);
+            return new(batch.Count, dependency, cold);
         }
 
-        if (from == 0 && batch.HasStamp) from = Resume(batch, ref dependency);
-        if (_wanted is not null) return 0;
+        int from = began;
+        if (from == 0 && batch.HasStamp && Resume(batch, ref from, ref dependency) is { } replies)
+            return new(0, dependency, cold, Need.Values, replies);
         if (from == 0) Limiter.Begin(batch);
-        if (Impossible is not null) RefuseImpossible(batch, from);
+        for (int i = from; impossible is not null && i < batch.Count; i++)
+            if (batch[i].IsWrite && !batch.IsAnswered(i)) batch.SetError(i, impossible);
 
+        long pauseAbove = _store.PendingBytes + batch.ArgumentBytes + BurstBytes;
         // A run that has used up the last turn would use up this one too.
         for (int i = from, triedUntil = from == 0 ? 0 : from + RunCommandsMax; i < batch.Count; i++)
         {
-            if (NeedsTurn = IsTurnSpent && MustWaitForTurn(batch, i)) return i;
-            if (i >= triedUntil && (triedUntil = EndOfRun(batch, i, out var kind)) > i + 1)
+            if (IsTurnSpent && finished?.Index != i && MustWaitForTurn(batch, i)) return new(i, dependency, cold, Need.Turn);
+            if (_store.PendingBytes > pauseAbove && MustWaitForRoom(batch, i)) return new(i, dependency, cold, Need.Turn);
+            if (finished is null && i >= triedUntil && (triedUntil = EndOfRun(batch, i, out var kind)) > i + 1)
                 i = Math.Max(i, EvaluateRun(batch, kind, i, triedUntil, ref dependency) - 1);
 
             // Commands that the caller rejected beforehand already have a reply, as do those of a run.
-            if (batch.IsAnswered(i) || !Limiter.Admits(batch, i)) continue;
-            var own = !IsStaged(batch, i) ? EvaluateOne(batch, i) : batch.IsTry(i) ? EvaluateTry(batch) : EvaluateStaged(batch, i);
-            if (NeedsWorker) return i;
-            if (_wanted is not null)
+            if (batch.IsAnswered(i) || !Limiter.Admits(batch, i, _fetched)) continue;
+            try
             {
-                if (batch[i].Kind != CommandKind.Transaction) LookAhead(batch, i + 1);
-                return i;
+                dependency = dependency.And(EvaluateOne(batch, i, finished, ref cold));
             }
-
-            dependency = dependency.And(own);
+            catch (CommandInterruptedException)
+            {
+                batch.ReplyAt(i) = default;
+                int next = CommittedReader.TakeBackJoined(batch, from, i, cold);
+                var (need, wanted) = NeedOf(batch, next);
+                return new(next, dependency, cold, need, wanted);
+            }
         }
 
         Limiter.End(batch);
-        if (batch.IsExplicit) dependency = dependency.And(RecordAnswers(batch));
-        return batch.Count;
+        if (batch.IsExplicit) dependency = dependency.And(_sessions.RecordAnswers(batch));
+        return new(batch.Count, Settle(batch, began, dependency), cold);
     }
 
-    private void RefuseImpossible(CommandBatch batch, int from)
+    /// <summary>Adds the values on disk that the commands from that index on will need. Null if there are none.</summary>
+    public ValueFetch? LookAhead(CommandBatch batch, int from, ValueFetch? wanted = null)
     {
-        for (int i = from; i < batch.Count; i++)
-            if (batch[i].IsWrite && !batch.IsAnswered(i)) batch.SetError(i, Impossible);
+        ReadAhead.TryAdd(_store, batch, from, _clock.Now, ref wanted);
+        return wanted;
     }
+
+    private static bool MustWaitForTurn(CommandBatch batch, int index) =>
+        batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.IsAnswered(index);
+
+    /// <summary>The keys of one DEL are separate commands, and must stay together.</summary>
+    private bool MustWaitForRoom(CommandBatch batch, int index) =>
+        batch[index] is { IsWrite: true, Kind: not CommandKind.Delete } && !batch.IsAnswered(index) && !MayWrite();
 
     /// <summary>
     /// The final dependency of an evaluated batch. A record appended in this actor turn cannot be acknowledged before the turn ends. Its
     /// commit in this term shows that no other leader committed anything before the append, which confirms the leadership for everything
     /// evaluated up to it. Commands evaluated in later turns need their own confirmation.
     /// </summary>
-    public static ReplyDependency Settle(CommandBatch batch, WritePolicy policy, int turnBegan, in ReplyDependency dependency)
+    private ReplyDependency Settle(CommandBatch batch, int turnBegan, in ReplyDependency dependency)
     {
         var own = Lsn.None;
         for (int i = turnBegan; i < batch.Count; i++) own = Lsn.Max(own, new Lsn(batch[i].AppendedLsn));
-        return !own.IsNone && policy.WaitsForCommit
+        return !own.IsNone && _policy.WaitsForCommit
             ? dependency with { Commit = Lsn.Max(dependency.Commit, own), Leadership = false }
             : dependency;
     }
 
-    /// <summary>As <see cref="Settle(CommandBatch, WritePolicy, int, in ReplyDependency)"/>, for the batch evaluated last.</summary>
-    public ReplyDependency Settle(CommandBatch batch, int turnBegan, in ReplyDependency dependency) =>
-        Settle(batch, _policy, turnBegan, dependency);
-
-    private ReplyDependency EvaluateOne(CommandBatch batch, int index)
+    /// <summary>Skips what an earlier attempt has applied. Returns the fetch for its replies, if they are on disk.</summary>
+    private ValueFetch? Resume(CommandBatch batch, ref int from, ref ReplyDependency dependency)
     {
+        if (batch.MayBeAppended) Runner.Open(KeyView.Newest, batch, CommandTime, _fetched);
+        try
+        {
+            from = _sessions.Resume(batch, ref dependency);
+            return null;
+        }
+        catch (CommandInterruptedException)
+        {
+            var wanted = _staged.TakeMissing()!;
+            _fetched?.TryAddUsedTo(wanted);
+            return wanted;
+        }
+        finally
+        {
+            if (batch.MayBeAppended) _staged.Close();
+        }
+    }
+
+    /// <summary>An interrupted command starts again, so the next fetch must hold what it has read from the last one too.</summary>
+    private (Need, ValueFetch?) NeedOf(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind == CommandKind.FlushAll) return (Need.Space, null);
+        var wanted = _staged.TakeMissing();
+        bool isTransaction = batch[index].Kind == CommandKind.Transaction;
+        if (wanted is not null && _fetched?.TryAddUsedTo(wanted) != false
+            && (!isTransaction || ReadAhead.TryAddTransaction(_store, batch, index, _clock.Now, wanted)))
+        {
+            var need = Runner.HasCalled || _staged.HasReadStringPages ? Need.ValuesOrWorker : Need.Values;
+            return (need, isTransaction ? wanted : LookAhead(batch, index + 1, wanted));
+        }
+
+        wanted?.Release();
+        return (Need.Worker, null);
+    }
+
+    private ReplyDependency EvaluateOne(CommandBatch batch, int index, LongCommand? finished, ref List<ColdValue>? cold)
+    {
+        if (!batch[index].IsJoined) CommandTime = 0;
+        if (!batch[index].IsJoined) _fetched?.Used.Clear();
         switch (batch[index].Kind)
         {
             case CommandKind.Get or CommandKind.GetRange:
-                return Get(batch, index);
-            case CommandKind.Exists:
-            {
-                if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
-                batch.SetInteger(index, lookup.Found ? 1 : 0);
+                var id = _store.Databases.IdOf(batch[index].Database, batch.Key(index));
+                if (!TryFind(batch, index, id, out var lookup)) return ReplyDependency.None;
+                if (!CommittedReader.TryGet(_store, Paged, batch, index, KeyOf(batch, index), lookup, ref cold))
+                    throw MissingHead(batch, index, lookup);
+                NoteGet(batch, index, id, lookup);
                 return ReplyDependency.Look(lookup.PendingLsn);
-            }
-
-            case CommandKind.Length:
-            {
-                if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
-                batch.SetInteger(index, lookup.Found ? lookup.ValueLength(batch[index].KeyLength) : 0);
-                return ReplyDependency.Look(lookup.PendingLsn);
-            }
-
-            case CommandKind.Set:
-                return Set(batch, index);
-            case CommandKind.Delete:
-                return Delete(batch, index);
-            case CommandKind.Increment:
-                return Increment(batch, index);
-            case CommandKind.Append:
-                return Append(batch, index);
-            case CommandKind.SetRange:
-                return SetRange(batch, index);
-            case CommandKind.GetDelete:
-                return GetDelete(batch, index);
-            case CommandKind.TimeToLive:
-                return TimeToLive(batch, index);
-            case CommandKind.Expire:
-                return Expire(batch, index);
-            case CommandKind.Persist:
-                return Persist(batch, index);
-            case CommandKind.GetExpire:
-                return GetExpire(batch, index);
-            case CommandKind.SetMany:
-                return SetMany(batch, index);
+            case CommandKind.Set when batch[index].IsPlainSet && batch.RequestAt(index) is var set && IsDirect(batch[index].Database, set):
+                return Set(batch, index, set);
+            case var kind when CommandKinds.IsRequest(kind):
+                return TryFind(batch, index, out _) ? EvaluateStaged(batch, index, finished) : ReplyDependency.None;
+            case CommandKind.Call or CommandKind.Transaction or CommandKind.SetMany:
+                return batch.IsTry(index) ? EvaluateTry(batch, finished) : EvaluateStaged(batch, index, finished);
             case CommandKind.Watch:
                 return Watch(batch, index);
-            case CommandKind.Call:
-                return Call(batch, index);
-            case var _ when _staged.IsOpen:
-                batch.SetError(index, "ERR Command not allowed inside a transaction"u8);
-                return ReplyDependency.None;
             case CommandKind.Scan:
-                ScanReader.Begin(_store, batch, index, Cold, withPending: true, _clock.Now);
+                ScanReader.Begin(_store, batch, index, cold ??= [], withPending: true, CommandTime);
                 return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.Count:
-                batch.SetInteger(index, _store.CountWithPending());
+                batch.SetInteger(index, _store.CountWithPending(_store.Databases.SpaceOf(batch[index].Database)));
                 return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.FlushAll:
-            {
-                batch.SetOk(index);
-                var result = _store.AppendFlushKeys(_term, _store.Stamp(_clock), Write(batch, index));
-                if (!Appended(batch, index, result)) return ReplyDependency.None;
-                _watched.AllChanged(result.Lsn);
-                Events?.AllChanged(result.Lsn);
-                return ReplyDependency.BlindWrite(result.Lsn, _policy);
-            }
-
+                return Flush(batch, index);
             default:
                 batch.SetError(index, "ERR unknown command kind"u8);
                 return ReplyDependency.None;
         }
     }
 
-    private ReplyDependency Get(CommandBatch batch, int index)
+    /// <summary>Emptying the whole shard needs no sweep, and is the only flush that older nodes can read.</summary>
+    private ReplyDependency Flush(CommandBatch batch, int index)
     {
-        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
-        if (lookup.Tag != 0) lookup = lookup with { Found = false };
-        if (_staged.IsOpen) return GetStaged(batch, index, lookup);
-        if (!lookup.Found) CommittedReader.SetAbsent(batch, index);
-        else if (!CommittedReader.TryCopyFromMemory(_store, batch, index, lookup.Location))
-            Cold.Add(ColdValue.Of(_store, index, lookup.Location));
-        return ReplyDependency.Look(lookup.PendingLsn);
-    }
-
-    private ReplyDependency Set(CommandBatch batch, int index)
-    {
-        var key = batch.Key(index);
-        var flags = batch[index].Flags;
-        var value = batch.Value(index);
-        long expiresAt = 0;
-        if ((flags & CommandFlags.Expires) != 0)
-        {
-            expiresAt = ReadTime(value);
-            value = value[sizeof(long)..];
-            if (expiresAt == 0)
-            {
-                batch.SetError(index, "ERR invalid expire time in 'set' command"u8);
-                return ReplyDependency.None;
-            }
-        }
-
-        var condition = flags & (CommandFlags.IfAbsent | CommandFlags.IfPresent);
-        bool looks = (flags & (CommandFlags.IfAbsent | CommandFlags.IfPresent | CommandFlags.ReturnOld | CommandFlags.KeepExpiry)) != 0;
-        var lookup = default(KeyLookup);
-        bool hasOld = false;
-        if (looks)
-        {
-            if (!TryFind(batch, index, out lookup)) return Failed(lookup);
-            if ((flags & CommandFlags.ReturnOld) != 0 && lookup.Found)
-            {
-                if (!TryReadValue(key, ref lookup)) return ReplyDependency.None;
-                hasOld = lookup.Found;
-            }
-
-            if (condition != CommandFlags.None
-                && (lookup.Found != (condition == CommandFlags.IfPresent) || condition == (CommandFlags.IfAbsent | CommandFlags.IfPresent)))
-            {
-                AnswerOld(batch, index, hasOld);
-                return ReplyDependency.Look(lookup.PendingLsn);
-            }
-
-            if ((flags & CommandFlags.KeepExpiry) != 0) expiresAt = lookup.ExpiresAt;
-        }
-
-        if ((flags & CommandFlags.ReturnOld) != 0) AnswerOld(batch, index, hasOld);
-        else batch.SetOk(index);
-        var result = Put(batch, index, value, expiresAt);
-        if (!Appended(batch, index, result)) return ReplyDependency.None;
-        return looks
-            ? ReplyDependency.Write(result.Lsn, lookup.PendingLsn, _policy)
-            : ReplyDependency.BlindWrite(result.Lsn, _policy);
-    }
-
-    private ReplyDependency Delete(CommandBatch batch, int index)
-    {
-        if (!TryFind(batch, index, out var lookup)) return Failed(lookup);
-        if (!lookup.Found)
-        {
-            batch.SetInteger(index, 0);
-            return ReplyDependency.Look(lookup.PendingLsn);
-        }
-
-        batch.SetInteger(index, 1);
-        var result = Remove(batch, index);
-        if (!Appended(batch, index, result)) return ReplyDependency.None;
-        return ReplyDependency.Write(result.Lsn, lookup.PendingLsn, _policy);
-    }
-
-    private ReplyDependency SetMany(CommandBatch batch, int index)
-    {
-        int count = 0, offset = 0;
-        for (var pairs = batch.Pairs(index); pairs.Next();)
-        {
-            if (count == _operations.Length) Array.Resize(ref _operations, count * 2);
-            int key = offset + PairReader.HeaderBytes;
-            _operations[count++] =
-                new KeyOperation(KeyOperationKind.Put, key, pairs.Key.Length, key + pairs.Key.Length, pairs.Value.Length);
-            offset = key + pairs.Key.Length + pairs.Value.Length;
-            NotifyPut(CommandKind.SetMany, pairs.Key, setsExpiry: false);
-        }
-
-        if (count == 0)
-        {
-            batch.SetError(index, "ERR wrong number of arguments"u8);
-            return ReplyDependency.None;
-        }
-
-        if (_staged.IsOpen)
-        {
-            for (var pairs = batch.Pairs(index); pairs.Next();) StageString(pairs.Key, pairs.Value, expiresAt: 0);
-            batch.SetOk(index);
-            return ReplyDependency.None;
-        }
-
+        int database = batch[index].Database;
+        int? space = _store.Databases.EmptySpaceFor(database, out bool isAlone);
+        isAlone &= !_store.Find(ImportCommands.Token.Span).Found; // An import into any database has a position in every shard.
+        bool isWhole = (batch[index].Flags & CommandFlags.OneDatabase) == 0 || (database == 0 && isAlone);
+        if (!isWhole && space is null) throw new CommandInterruptedException();
         batch.SetOk(index);
-        var result = _store.AppendKeys(_term, _store.Stamp(_clock), Write(batch, index), batch.Value(index), _operations.AsSpan(0, count));
-        KeepEvents(result);
+        var result = isWhole
+            ? _store.AppendFlushKeys(_term, _store.Stamp(_clock), _sessions.Write(batch, index))
+            : _store.AppendFlushDatabase(_term, _store.Stamp(_clock), _sessions.Write(batch, index), database, space!.Value);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
-        NoteChanges(batch, batch.Value(index), _operations.AsSpan(0, count), result.Lsn);
+        if (isWhole) _watched.AllChanged(result.Lsn);
+        else _watched.Flushed(database, result.Lsn);
+        Events?.AllChanged(result.Lsn);
+        return ReplyDependency.BlindWrite(result.Lsn, _policy);
+    }
+
+    /// <inheritdoc cref="DatabaseTable.KeyOf"/>
+    private ReadOnlySpan<byte> KeyOf(CommandBatch batch, int index) => _store.Databases.KeyOf(batch[index].Database, batch.Key(index));
+
+    /// <summary>The plain SET is valid. It has no pages to give up, or replaces one large string by another.</summary>
+    private bool IsDirect(int database, in KeyRequest set) =>
+        (set.Number != 0 || !set.HasAny(KeyOptions.Expires)) && !MustBeStaged(database, set.Key)
+        && !(_store.MayHavePages && _store.Databases.Find(database, set.Key).Tag is var tag
+            && (tag == StringHead.Tag ? !GetsPages(set) : KeyTags.HasPages(tag)));
+
+    private bool GetsPages(in KeyRequest set) => StoredString.GetsPages(Keyspace, set.Key, set.Value.Length, StoredString.SetPagesMax);
+
+    private CommandInterruptedException MissingHead(CommandBatch batch, int index, in KeyLookup lookup)
+    {
+        Runner.Open(KeyView.Newest, batch, CommandTime);
+        _staged.Close();
+        return _staged.Missing(KeyOf(batch, index), lookup.Location, 0, StringHead.Bytes);
+    }
+
+    /// <summary>The staged path sends the notification, or the refusal.</summary>
+    private bool MustBeStaged(int database, ReadOnlySpan<byte> name) => Runner.Gate is { IsFull: true }
+        || (_staged.Events.Wants(KeyEvent.Expired) && _store.Databases.Find(database, name).IsExpired(CommandTime));
+
+    private void NoteGet(CommandBatch batch, int index, in KeyHash id, in KeyLookup lookup)
+    {
+        if (index < batch.Progress.CountedGets) return;
+        _staged.Accesses.NoteGet(batch, index, id.InSpace(_store.Databases.SpaceOf(id.Space)), lookup.Found);
+        if (lookup.Found || id.IsHidden || !_staged.Events.Wants(KeyEvent.Miss)) return;
+        Events!.Notify(_store.LastLsn, KeyEvent.Miss, "keymiss"u8, KeyOf(batch, index));
+        Events.CommitAdvanced(_store.CommitLsn);
+    }
+
+    private ReplyDependency Set(CommandBatch batch, int index, in KeyRequest set)
+    {
+        var key = KeyOf(batch, index);
+        if (set.Number < 0) _staged.ClusterTime = CommandTime;
+        long expiresAt = _staged.ExpiryOf(set.Number);
+        if (_gate.RefusalOfPut(key, set.Value.Length, expiresAt) is { } error)
+        {
+            batch.SetError(index, error);
+            return ReplyDependency.None;
+        }
+
+        bool isNew = _staged.Events.Wants(KeyEvent.New) && _store.Find(key) is var old && (!old.Found || old.IsExpired(CommandTime));
+        var (getsPages, head) = (GetsPages(set), default(StringHead));
+        if (getsPages && _store.Find(key) is { Tag: StringHead.Tag } paged && !Paged.TryReadHead(key, paged, out head)
+            && !_store.Repair.IsLost(paged.Location))
+            throw MissingHead(batch, index, paged);
+        batch.SetOk(index); // The record carries the reply (R11).
+        var result = getsPages
+            ? Paged.AppendSet(
+                _term, _store.Stamp(_clock), _sessions.Write(batch, index), key, set.Value, expiresAt, Keyspace.StringPageBits, head)
+            : _store.AppendPut(_term, _store.Stamp(_clock), _sessions.Write(batch, index), key, set.Value, expiresAt);
+        if (!Appended(batch, index, result)) return ReplyDependency.None;
+        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        Events?.Changed(result.Lsn, batch.Stamp.Id, key);
+        _staged.Accesses.Traffic.Hot.Note(batch[index].Database, set.Key);
+        if (isNew) Events?.Notify(result.Lsn, KeyEvent.New, "new"u8, key);
+        Events?.Notify(result.Lsn, KeyEvent.String, "set"u8, key);
+        if (expiresAt != 0) Events?.Notify(result.Lsn, KeyEvent.Generic, "expire"u8, key);
         return ReplyDependency.BlindWrite(result.Lsn, _policy);
     }
 
     /// <summary>
     /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
-    /// Returns false if that needs a value from disk. Returns false with an error if that append is rejected, or the type is wrong.
+    /// Returns false with an error if that append is rejected.
     /// </summary>
-    private bool TryFind(CommandBatch batch, int index, out KeyLookup lookup)
+    private bool TryFind(CommandBatch batch, int index, out KeyLookup lookup) =>
+        TryFind(batch, index, _store.Databases.IdOf(batch[index].Database, batch.Key(index)), out lookup);
+
+    private bool TryFind(CommandBatch batch, int index, in KeyHash id, out KeyLookup lookup)
     {
-        var key = batch.Key(index);
-        lookup = _staged.IsOpen ? _staged.Lookup(key) : _store.Find(key);
-        if (lookup.ExpiresAt != 0 && lookup.IsExpired(_foundAt = Now)) return TryAppendExpired(batch, index, key, ref lookup);
-        if (lookup.Tag == 0 || !CommandKinds.NeedsString(batch[index].Kind, batch[index].Flags)) return true;
-        batch.SetDataError(index, CommandCall.WrongType);
-        return false;
+        lookup = _store.Databases.Find(id);
+        // MGET answers nil for a collection, so it need not wait for an expired one's head.
+        if (lookup.Tag is not (0 or StringHead.Tag) && batch[index].AcceptsAnyType) return true;
+        return lookup.ExpiresAt == 0 || !lookup.IsExpired(CommandTime)
+            || TryAppendExpired(batch, index, batch[index].Database, batch.Key(index), ref lookup);
     }
 
-    /// <summary>The dependency of a command whose <see cref="TryFind"/> has returned false.</summary>
-    private static ReplyDependency Failed(in KeyLookup lookup) =>
-        lookup.Found ? ReplyDependency.Look(lookup.PendingLsn) : ReplyDependency.None;
-
-    /// <summary>Writes the command's key. The reply must be set first, because the record carries it (R11).</summary>
-    /// <param name="tag">Not 0 only for the head that the key has already.</param>
-    private AppendResult Put(CommandBatch batch, int index, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0)
+    /// <summary>Leaves the lookup as that of a missing key. A collection's head on disk interrupts the command.</summary>
+    private bool TryAppendExpired(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name, ref KeyLookup lookup)
     {
-        var key = batch.Key(index);
-        NotifyPut(batch[index].Kind, key, setsExpiry: (batch[index].Flags & CommandFlags.Expires) != 0);
-        if (_staged.IsOpen)
+        var key = _store.Databases.KeyOf(database, name);
+        Span<byte> head = stackalloc byte[PageRange.HeadBytes];
+        Runner.Open(KeyView.Newest, batch, CommandTime, _fetched);
+        try
         {
-            if (tag == 0) StageString(key, value, expiresAt);
-            else _staged.Writes.Put(key, value, expiresAt, tag);
-            return AppendResult.At(Lsn.None);
+            if (!_staged.TryReadHead(key, lookup, head)) head = default;
+        }
+        finally
+        {
+            _staged.Close();
         }
 
-        var result = _store.AppendPut(_term, _store.Stamp(_clock), Write(batch, index), key, value, expiresAt, tag);
-        NoteChange(batch, key, result);
-        return result;
-    }
-
-    /// <summary>Deletes the command's key. As for <see cref="Put"/>, the reply must be set first.</summary>
-    private AppendResult Remove(CommandBatch batch, int index)
-    {
-        var key = batch.Key(index);
-        Notify(KeyEvent.Generic, "del"u8, key);
-        if (_staged.IsOpen)
-        {
-            _staged.Release(key);
-            _staged.Writes.Remove(key);
-            return AppendResult.At(Lsn.None);
-        }
-
-        var result = _store.AppendDelete(_term, _store.Stamp(_clock), Write(batch, index), key);
-        NoteChange(batch, key, result);
-        return result;
-    }
-
-    private void StageString(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt)
-    {
-        _staged.Release(key);
-        Keyspace.Spend(value.Length / 1024);
-        _staged.Writes.Put(key, value, expiresAt);
-    }
-
-    /// <summary>Leaves the lookup as that of a missing key. Returns false as <see cref="TryFind"/> does.</summary>
-    private bool TryAppendExpired(CommandBatch batch, int index, ReadOnlySpan<byte> key, ref KeyLookup lookup)
-    {
-        _value.Reset();
-        bool isRead = !KeyTags.HasPages(lookup.Tag) || TryReadValue(key, ref lookup);
-        lookup = default;
-        if (!isRead) return false;
-        var result = _store.AppendExpiry(_term, _store.Stamp(_clock), key, _value.Written);
-        if (!result.Appended)
-        {
-            batch.SetError(index, ShardErrors.Of(result.Refusal));
-            return false;
-        }
-
+        var result = _store.AppendExpiry(_term, _store.Stamp(_clock), key, head);
+        if (!result.Appended) return Appended(batch, index, result);
         if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
-        Events?.Expired(result.Lsn, key);
-        HasExpired = true;
+        Events?.Expired(result.Lsn, key, lookup.Tag);
         lookup = new KeyLookup(false, result.Lsn, default);
         return true;
     }
 
     private bool Appended(CommandBatch batch, int index, AppendResult result)
     {
-        if (result.Appended)
+        if (!result.Appended)
         {
-            if (result.Lsn.IsNone) return true; // It is only staged.
-            batch.CommandAt(index).AppendedLsn = result.Lsn.Value;
-            NoteRecord(batch, index, result.Lsn);
-            return true;
+            batch.SetError(index, ShardErrors.Of(result.Refusal));
+            return false;
         }
 
-        batch.SetError(index, ShardErrors.Of(result.Refusal));
-        return false;
+        batch.CommandAt(index).AppendedLsn = result.Lsn.Value;
+        _sessions.NoteRecord(batch, index, result.Lsn);
+        return true;
     }
-
-    private static long NumberOf(CommandBatch batch, int index) => BinaryPrimitives.ReadInt64LittleEndian(batch.Value(index));
 }

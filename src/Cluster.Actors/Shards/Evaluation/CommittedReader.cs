@@ -1,20 +1,131 @@
-using System.Buffers.Binary;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>Reads values, and answers READONLY batches from the committed state of the replica on this node.</summary>
 internal static class CommittedReader
 {
+    [ThreadStatic]
+    private static SpaceKeys? t_coldKeys;
+
+    /// <summary>
+    /// Answers a Get or GetRange of a key that has not expired, or adds its value to those on disk. Returns false, and does neither, if the
+    /// head of a large string must be fetched first.
+    /// </summary>
+    public static bool TryGet(
+        ShardStore store, PagedStrings paged, CommandBatch batch, int index, ReadOnlySpan<byte> key, in KeyLookup lookup,
+        ref List<ColdValue>? cold)
+    {
+        if (lookup.Tag == StringHead.Tag) return paged.TryGet(batch, index, key, lookup, ref cold);
+        if (lookup.Tag != 0 && !batch[index].AcceptsAnyType) batch.SetDataError(index, CommandCall.WrongType);
+        else if (!lookup.Found || lookup.Tag != 0) SetAbsent(batch, index);
+        else if (!TryCopyFromMemory(store, batch, index, key, lookup.Location))
+            (cold ??= []).Add(ColdValue.Of(store, index, lookup.Location) with { Space = SpaceKeys.SpaceOf(key) });
+        return true;
+    }
+
+    /// <summary>
+    /// Takes back the replies that are joined to an interrupted command, because they must be read at one moment with it. Errors stay.
+    /// Returns the first command that is unanswered then.
+    /// </summary>
+    public static int TakeBackJoined(CommandBatch batch, int from, int index, List<ColdValue>? cold)
+    {
+        for (int i = index - 1; i >= from && batch[i + 1].IsJoined; i--)
+        {
+            if (batch.IsRefused(i)) continue;
+            if (cold is [.., var last] && last.Command == i)
+            {
+                batch.ColdBytes -= last.Text?.Length
+                    ?? Math.Max(0, last.Location.ValueLength(batch[i].KeyLength + (last.Space == 0 ? 0 : SpaceKeys.HeaderBytes)));
+                ColdValue.Release([last]);
+                cold.RemoveAt(cold.Count - 1);
+            }
+
+            if (batch.ReplyAt(i) is { Kind: ReplyKind.Bulk } bulk && bulk.Offset + bulk.Length == batch.ReplyLength) batch.TakeBackBulk(i);
+            batch.ReplyAt(index = i) = default;
+        }
+
+        return index;
+    }
+
+    /// <summary>Blocks. Returns false if the value's uncommitted record was truncated.</summary>
+    public static bool CopyFromDisk(ShardStore store, CommandBatch batch, in ColdValue cold)
+    {
+        var (index, location, pin, _, _) = cold;
+        if (cold.Text is { } text) return !TryReserve(batch, index, text.Length, out var room, out int from) || text.TryCopy(from, room);
+        var key = (t_coldKeys ??= new SpaceKeys()).Of(cold.Space, batch.Key(index));
+        if (!TryReserve(batch, index, location.ValueLength(key.Length), out var to, out int offset)) return true;
+        var outcome = batch[index].Kind == CommandKind.GetRange
+            ? store.ReadRangeFromDisk(location, key, offset, to, out _, pin: pin)
+            : store.ReadFromDisk(location, key, to, pin: pin);
+        return Finish(batch, index, outcome);
+    }
+
+    /// <summary>
+    /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
+    /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
+    /// Returns false, with no replies, if data commands or the heads of large strings need the disk, or if commands take long.
+    /// </summary>
+    public static bool TryEvaluate(
+        ShardStore store, CommandEvaluator evaluator, CommandBatch batch, long now, out List<ColdValue>? cold, ValueFetch? heads = null)
+    {
+        var limiter = evaluator.Limiter;
+        long steps = evaluator.TurnSteps;
+        cold = null;
+        limiter.Begin(batch);
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch.IsAnswered(i) || !limiter.Admits(batch, i, heads)) continue;
+            bool isServed = true;
+            switch (batch[i].Kind)
+            {
+                case CommandKind.Get or CommandKind.GetRange:
+                    var key = store.Databases.CommittedKeyOf(batch[i].Database, batch.Key(i));
+                    var hash = store.HashOf(key);
+                    var lookup = store.FindCommitted(hash);
+                    if (lookup.IsExpired(now)) lookup = default;
+                    isServed = TryGet(store, new(store, isNewest: false, heads), batch, i, key, lookup, ref cold);
+                    if (isServed) evaluator.Runner.Staged.Accesses.NoteGet(batch, i, hash, lookup.Found);
+                    break;
+                case var kind when !batch[i].IsWrite && (kind == CommandKind.Call || CommandKinds.IsRequest(kind)):
+                    bool hasTime = kind != CommandKind.Call || evaluator.TurnSteps - steps <= evaluator.StepsMax;
+                    isServed = hasTime && evaluator.Runner.TryReadCommitted(batch, i, now, heads);
+                    break;
+                case CommandKind.Scan:
+                    ScanReader.Begin(store, batch, i, cold ??= [], withPending: false, now);
+                    break;
+                case CommandKind.Count:
+                    batch.SetInteger(i, store.CountIn(store.Databases.CommittedSpaceOf(batch[i].Database)));
+                    break;
+                default:
+                    batch.SetError(i, "READONLY this connection reads from replicas"u8);
+                    break;
+            }
+
+            if (isServed) continue;
+            if (cold is not null) ColdValue.Release(cold);
+            batch.ClearReplies();
+            return false;
+        }
+
+        limiter.End(batch);
+        return true;
+    }
+
+    /// <summary>The reply of a read whose key has no value.</summary>
+    private static void SetAbsent(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind == CommandKind.GetRange) batch.SetBulk(index, default(ReadOnlySpan<byte>));
+        else batch.SetNil(index);
+    }
+
     /// <summary>
     /// The value, or the part of it that was asked for. False if it has to be read from disk; the command has no reply then.
     /// </summary>
-    public static bool TryCopyFromMemory(ShardStore store, CommandBatch batch, int index, ValueLocation location)
+    private static bool TryCopyFromMemory(ShardStore store, CommandBatch batch, int index, ReadOnlySpan<byte> key, ValueLocation location)
     {
-        if (!TryReserve(batch, index, location, out var to, out int offset)) return true;
-        var key = batch.Key(index);
+        if (!TryReserve(batch, index, location.ValueLength(key.Length), out var to, out int offset)) return true;
         var outcome = batch[index].Kind == CommandKind.GetRange
             ? store.ReadRangeFromMemory(location, key, offset, to, out _)
             : store.ReadFromMemory(location, key, to);
@@ -23,105 +134,13 @@ internal static class CommittedReader
         return false;
     }
 
-    /// <summary>Blocks. Returns false if the value's uncommitted record was truncated.</summary>
-    public static bool CopyFromDisk(ShardStore store, CommandBatch batch, in ColdValue cold)
-    {
-        var (index, location, pin, _, _) = cold;
-        if (!TryReserve(batch, index, location, out var to, out int offset)) return true;
-        var key = batch.Key(index);
-        var outcome = batch[index].Kind == CommandKind.GetRange
-            ? store.ReadRangeFromDisk(location, key, offset, to, out _, pin: pin)
-            : store.ReadFromDisk(location, key, to, pin: pin);
-        return Finish(batch, index, outcome);
-    }
-
-    /// <summary>The reply of a read whose key has no value.</summary>
-    public static void SetAbsent(CommandBatch batch, int index)
-    {
-        if (batch[index].Kind == CommandKind.GetRange) batch.SetBulk(index, default(ReadOnlySpan<byte>));
-        else batch.SetNil(index);
-    }
-
-    /// <summary>
-    /// Evaluates reads from memory and adds the rest to <paramref name="cold"/>. Writes are rejected. Keys expired at
-    /// <paramref name="now"/> (cluster time) are hidden, but are counted until the leader deletes them.
-    /// Returns false, with no replies, if data commands need the disk or take long. The leader must serve the batch then.
-    /// </summary>
-    public static bool TryEvaluate(
-        ShardStore store, CommandEvaluator evaluator, CommandBatch batch, List<ColdValue> cold, long now, HybridClock clock)
-    {
-        var limiter = evaluator.Limiter;
-        long steps = evaluator.TurnSteps;
-        cold.Clear();
-        limiter.Begin(batch);
-        for (int i = 0; i < batch.Count; i++)
-        {
-            if (batch.IsDeferred(i) || !limiter.Admits(batch, i)) continue;
-            switch (batch[i].Kind)
-            {
-                case CommandKind.Get or CommandKind.GetRange:
-                {
-                    var lookup = store.FindCommitted(batch.Key(i));
-                    if (IsWrongType(batch, i, lookup, now)) break;
-                    if (!lookup.Found || lookup.IsExpired(now) || lookup.Tag != 0) SetAbsent(batch, i);
-                    else if (!TryCopyFromMemory(store, batch, i, lookup.Location)) cold.Add(ColdValue.Of(store, i, lookup.Location));
-                    break;
-                }
-
-                case CommandKind.Exists:
-                {
-                    var lookup = store.FindCommitted(batch.Key(i));
-                    batch.SetInteger(i, lookup.Found && !lookup.IsExpired(now) ? 1 : 0);
-                    break;
-                }
-
-                case CommandKind.Length:
-                {
-                    var lookup = store.FindCommitted(batch.Key(i));
-                    if (IsWrongType(batch, i, lookup, now)) break;
-                    batch.SetInteger(i, lookup.Found && !lookup.IsExpired(now) ? lookup.ValueLength(batch[i].KeyLength) : 0);
-                    break;
-                }
-
-                case CommandKind.TimeToLive:
-                    batch.SetInteger(i, CommandEvaluator.TimeLeft(store.FindCommitted(batch.Key(i)), batch[i].Flags, now, clock));
-                    break;
-                case CommandKind.Call when !batch[i].IsWrite:
-                    if (evaluator.TurnSteps - steps <= evaluator.StepsMax && evaluator.TryReadCommitted(batch, i, now)) break;
-                    ColdValue.Release(cold);
-                    batch.ClearReplies();
-                    return false;
-                case CommandKind.Scan:
-                    ScanReader.Begin(store, batch, i, cold, withPending: false, now);
-                    break;
-                case CommandKind.Count:
-                    batch.SetInteger(i, store.Count);
-                    break;
-                default:
-                    batch.SetError(i, "READONLY this connection reads from replicas"u8);
-                    break;
-            }
-        }
-
-        limiter.End(batch);
-        return true;
-    }
-
-    /// <summary>Sets the error if it returns true.</summary>
-    private static bool IsWrongType(CommandBatch batch, int index, in KeyLookup lookup, long now)
-    {
-        if (lookup.Tag == 0 || lookup.IsExpired(now) || !CommandKinds.NeedsString(batch[index].Kind, batch[index].Flags)) return false;
-        batch.SetDataError(index, CommandCall.WrongType);
-        return true;
-    }
-
     /// <summary>False if there is no memory. The command has its error then.</summary>
-    private static bool TryReserve(CommandBatch batch, int index, ValueLocation location, out Span<byte> to, out int offset)
+    public static bool TryReserve(CommandBatch batch, int index, int valueBytes, out Span<byte> to, out int offset)
     {
         // A hash collision can yield a negative length.
-        int length = Math.Max(0, location.ValueLength(batch[index].KeyLength));
+        int length = Math.Max(0, valueBytes);
         offset = 0;
-        if (batch[index].Kind == CommandKind.GetRange) (offset, length) = RangeOf(batch.Value(index), length);
+        if (batch[index].Kind == CommandKind.GetRange) (offset, length) = batch.RequestAt(index).RangeIn(length);
         try
         {
             to = batch.SetBulk(index, length);
@@ -133,18 +152,6 @@ internal static class CommittedReader
             to = default;
             return false;
         }
-    }
-
-    /// <summary>First and last byte as Redis counts them, negative from the end, within a value of that length.</summary>
-    public static (int Offset, int Length) RangeOf(ReadOnlySpan<byte> arguments, int length)
-    {
-        long first = BinaryPrimitives.ReadInt64LittleEndian(arguments);
-        long last = BinaryPrimitives.ReadInt64LittleEndian(arguments[sizeof(long)..]);
-        if (first < 0 && last < 0 && first > last) return (0, 0);
-        if (first < 0) first = Math.Max(0, first + length);
-        if (last < 0) last = Math.Max(0, last + length);
-        last = Math.Min(last, length - 1L);
-        return first > last ? (0, 0) : ((int)first, (int)(last - first + 1));
     }
 
     private static bool Finish(CommandBatch batch, int index, ValueReadOutcome outcome)

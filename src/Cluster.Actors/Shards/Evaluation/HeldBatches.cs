@@ -30,7 +30,22 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>Orders it among the first batches of all lanes, in µs. Time behind a batch of its own lane does not count.</summary>
     public long WaitsSince { get; set; } = batch.Progress.SubmittedAt;
 
-    public bool IsReady => Fetch is null or { IsDone: true };
+    public bool AwaitsRepair { get; set; }
+
+    public bool IsReady => !AwaitsRepair && Fetch is null or { IsDone: true };
+
+    /// <summary>An earlier batch of its lane was served while it waited.</summary>
+    public bool FollowsProgress { get; set; }
+
+    /// <summary>Its pipeline advances, so it may go back to its connection instead of timing out.</summary>
+    public bool MayBeDeferred =>
+        batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.MayBeAppended));
+
+    public void Advance(in Evaluation evaluation)
+    {
+        if (evaluation.Next > Next) Attempts = 0;
+        (Next, Dependency, Cold) = (evaluation.Next, evaluation.Dependency, evaluation.Cold);
+    }
 }
 
 /// <summary>
@@ -78,13 +93,16 @@ internal sealed class HeldBatches
         if (fetch is not null) FetchBytes += fetch.Bytes;
     }
 
-    public void RemoveFirst(HeldBatch held)
+    /// <summary>The other lanes go first.</summary>
+    public void EndTurn(HeldBatch held) => held.WaitsSince = ++_newestSubmittedAt;
+
+    public void RemoveFirst(HeldBatch held, bool isServed = true)
     {
         var line = _lanes[held.Lane];
         Invariant.Check(line[0] == held, "held batches of a lane leave in order");
         line.PopFront();
         if (line.Count == 0) _lanes.Remove(held.Lane);
-        else line[0].WaitsSince = _newestSubmittedAt + 1;
+        else (line[0].WaitsSince, line[0].FollowsProgress) = (_newestSubmittedAt + 1, isServed);
         SetFetch(held, null);
         Count--;
     }
@@ -109,10 +127,10 @@ internal sealed class HeldBatches
     }
 
     /// <summary>A lane's first batch that was submitted before that moment, or null.</summary>
-    public HeldBatch? FirstOlderThan(long submittedAt)
+    public HeldBatch? FirstOlderThan(long submittedAt, bool toDefer = false)
     {
         foreach (var line in _lanes.Values)
-            if (line[0].Batch.Progress.SubmittedAt <= submittedAt) return line[0];
+            if (line[0].Batch.Progress.SubmittedAt <= submittedAt && (!toDefer || line[0].MayBeDeferred)) return line[0];
         return null;
     }
 

@@ -14,7 +14,7 @@ internal sealed class InheritedWatches(ShardStore store)
 {
     private const int SliceBytes = 256 << 10;
 
-    /// <summary>The earliest position from which each key is watched.</summary>
+    /// <summary>The earliest position from which each key is watched, by <see cref="DatabaseTable.IdOf(in KeyHash)"/>.</summary>
     private readonly Dictionary<KeyHash, Lsn> _since = [];
     private Lsn _earliest;
 
@@ -55,6 +55,8 @@ internal sealed class InheritedWatches(ShardStore store)
         return true;
     }
 
+    private bool IsWatched(int database, Lsn at) => _since.Any(watch => watch.Key.Space == database && watch.Value < at);
+
     private bool HasChange(ReadOnlySpan<byte> records, ref long steps)
     {
         for (; !records.IsEmpty; steps++)
@@ -67,7 +69,9 @@ internal sealed class InheritedWatches(ShardStore store)
             for (var rest = record.Payload; !rest.IsEmpty; steps++)
             {
                 Invariant.Check(KeyOperationView.TryParse(rest, out var operation), "a record is checked before it is appended");
-                if (_since.TryGetValue(store.HashOf(operation.Key), out var since) && since < record.Lsn) return true;
+                if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && IsWatched(entry.Database, record.Lsn)) return true;
+                var id = store.HashOf(operation.Key).InSpace(operation.Database);
+                if (_since.TryGetValue(id, out var since) && since < record.Lsn) return true;
                 rest = rest[operation.Length..];
             }
         }

@@ -4,21 +4,24 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// A command that runs on a worker because it takes long or needs many values from disk (C19). It has an evaluator and a copy of the
+/// A command that runs on a worker because it takes long or needs many values from disk (C19). It has staged keys and a copy of the
 /// command of its own, and only reads the store. It comes back to the shard as a message, with its reply and its staged writes.
 /// </summary>
 internal sealed class LongCommand : IBlockingWork, IShardEvent
 {
     private readonly IShardMailbox _mailbox;
     private ScriptKind _killing;
+    private int _settled;
 
-    public LongCommand(CommandEvaluator evaluator, CommandBatch batch, int index, long keysVersion, IShardMailbox mailbox)
+    public LongCommand(
+        StagedKeys keys, ReplyLimiter limiter, DataGate? gate, CommandBatch batch, int index, long keysVersion, IShardMailbox mailbox)
     {
-        (Evaluator, Index, KeysVersion, _mailbox) = (evaluator, index, keysVersion, mailbox);
-        StandIn.Add(batch[index].Kind, batch.Key(index), batch.Value(index), batch[index].Flags);
+        (Index, KeysVersion, _mailbox) = (index, keysVersion, mailbox);
+        Runner = new CommandRunner(keys, limiter, fault => Failure = fault) { Gate = gate };
+        StandIn.AddCopy(batch, index);
     }
 
-    public CommandEvaluator Evaluator { get; }
+    public CommandRunner Runner { get; }
 
     public CommandBatch StandIn { get; } = CommandBatch.Rent();
 
@@ -39,12 +42,12 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL.</summary>
     public void KillIfAsked(CommandBatch batch)
     {
-        var running = Evaluator.Keyspace.RunningScript;
+        var running = Runner.Staged.Keyspace.RunningScript;
         for (int i = 0; running != ScriptKind.None && i < batch.Count; i++)
         {
             if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.CallArguments(i)) != running) continue;
             _killing = running;
-            Evaluator.Stop("ERR Script killed by user with SCRIPT KILL...");
+            Stop("ERR Script killed by user with SCRIPT KILL...");
         }
     }
 
@@ -52,9 +55,8 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     {
         try
         {
-            Scripts?.Add(Evaluator.Keyspace, StandIn);
-            Evaluator.RunLong(StandIn);
-            Failure = Evaluator.Fault;
+            Scripts?.Add(Runner.Staged.Keyspace, StandIn);
+            Runner.TryRun(StandIn, 0, out _);
         }
         catch (Exception e)
         {
@@ -63,14 +65,31 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
             StandIn.SetError(0, ShardErrors.Failed);
         }
 
-        Scripts?.Remove(Evaluator.Keyspace);
+        Scripts?.Remove(Runner.Staged.Keyspace);
+        Settle();
         _mailbox.Post(this);
+    }
+
+    /// <summary>Ends it with that error at its next checkpoint. Any thread.</summary>
+    public void Stop(string error) => Runner.Staged.StopReason = error;
+
+    /// <summary>Stops and releases it, whether or not a replica is left to get its message.</summary>
+    public void Abandon()
+    {
+        Stop("ERR the command was abandoned");
+        Settle();
     }
 
     /// <summary>Must not be called while it runs.</summary>
     public void Release()
     {
-        Evaluator.EndLong();
+        Runner.Staged.Close();
         StandIn.Release();
+    }
+
+    /// <summary>The worker and an abandoning shard race here. The later one releases it.</summary>
+    private void Settle()
+    {
+        if (Interlocked.Exchange(ref _settled, 1) != 0) Release();
     }
 }

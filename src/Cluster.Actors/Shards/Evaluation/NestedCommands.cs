@@ -1,22 +1,16 @@
-using System.Text;
+using Cluster.Actors.PubSub;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>Runs the commands that a script calls, within its staged evaluation.</summary>
-internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommands, ICommandSink
+internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
 {
-    private static readonly CommandIndex<CommandInfo> Index =
-        new([.. KeyCommand.All, .. DataCommands.All, .. DataCommands.Unlisted, .. ScriptMessages.All]);
-
     private readonly List<int> _keys = [];
-    private ReplyBuffer _reply = null!;
-    private int _protocol;
     private Permissions? _caller;
     private byte[] _encodedCaller = [];
 
-    public Keyspace Keyspace { get; set; } = null!;
-
-    public CommandInfo? Find(ReadOnlySpan<byte> name) => Index.Find(name);
+    /// <summary>The script's client has a cache, so it must learn which keys are read.</summary>
+    public bool ReportsReads { get; set; }
 
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
     public void RunAs(ReadOnlySpan<byte> permissions)
@@ -26,107 +20,64 @@ internal sealed class NestedCommands(CommandEvaluator evaluator) : IShardCommand
         _encodedCaller = permissions.ToArray();
     }
 
-    public bool Allows(CommandInfo command, CommandArguments arguments) => _caller?.Check(command, arguments, _keys) is null;
+    public bool Allows(CommandInfo command, CommandArguments arguments) =>
+        _caller?.Check(command, arguments, _keys, staged.Database) is null;
 
-    public void Run(CommandInfo command, CommandArguments arguments, int protocol, ReplyBuffer reply)
+    public void Run(DataCommand command, CommandArguments arguments, int protocol, ReplyBuffer reply)
     {
-        (_reply, _protocol) = (reply, protocol);
-        Keyspace.Spend(4);
-        if (_caller?.Check(command, arguments, _keys) is { } denial)
+        staged.Keyspace.Spend(4);
+        if (RefusalOf(command, arguments) is { } error)
         {
-            string prefix = denial.Reason == DenialReason.SortPattern ? "ERR " : "ERR ACL failure in script: ";
-            Fail(prefix + denial.Describe(_caller.User, arguments, namesObject: false));
+            var output = new RespOutput(reply, protocol);
+            output.Error(error);
+            output.Flush();
             return;
+        }
+
+        if (ReportsReads && command.HasAny(CommandTraits.ReadOnly))
+            foreach (int key in _keys) staged.Events.NoteRead(arguments[key]);
+        staged.Events.NoteCall(staged.Database, arguments);
+        staged.Events.BeginCommand();
+        staged.Accesses.BeginCommand(command.Access);
+        if (command.IsWrite) staged.Keyspace.RefusesData = false;
+        CommandCall.Run(command, arguments, staged.Keyspace, protocol, reply);
+    }
+
+    public void Publish(ref CommandCall call)
+    {
+        call.Keys.Spend(10 + call[2].Length / 1024);
+        var kind = call.Is(0, "PUBLISH"u8) ? TopicKind.Channel : TopicKind.ShardChannel;
+        if (call[1].Length > Broker.ChannelBytesMax) call.Fail($"ERR a channel name has at most {Broker.ChannelBytesMax} bytes");
+        else call.Reply.Integer(staged.Events.Publish(kind, call[1], call[2]));
+    }
+
+    /// <summary>The answer may visit every client or channel, so it counts as much work.</summary>
+    public void AskNode(ref CommandCall call)
+    {
+        call.Keys.Spend(4 * Keyspace.StepsPerCheckpoint);
+        staged.CheckClock();
+        if (staged.Events.Broker?.ScriptAsks is { } answer) answer(ref call);
+        else call.Fail("LOADING the node that runs the script does not serve clients yet"u8);
+    }
+
+    /// <summary>If it returns null, it leaves the command's keys in the list.</summary>
+    private string? RefusalOf(DataCommand command, CommandArguments arguments)
+    {
+        if (_caller?.Check(command, arguments, _keys, staged.Database) is { } denial)
+        {
+            string reason = denial.Describe(_caller.User, arguments, namesObject: false);
+            if (denial.Reason == DenialReason.SortPattern) return "ERR " + reason;
+            var denied = denial.Argument == 0 ? denial.Command.NameBytes : arguments[denial.Argument];
+            staged.Events.NoteDenial(denial.Reason, _caller.User, denied);
+            return "ERR ACL failure in script: " + reason;
         }
 
         foreach (int key in command.Keys.Find(arguments, _keys))
         {
-            if (Keyspace.Staged.Owns(arguments[key])) continue;
-            Fail("ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}"u8);
-            return;
+            if (!staged.Owns(arguments[key]))
+                return "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}";
         }
 
-        evaluator.BeginNested(command, arguments, _keys);
-        if (command is DataCommand data) CommandCall.Run(data, arguments, Keyspace, protocol, reply);
-        else ((KeyCommand)command).Handler(this, arguments);
-    }
-
-    public void Fail(string error) => Fail(Encoding.UTF8.GetBytes(error));
-
-    public void Fail(ReadOnlySpan<byte> error)
-    {
-        var output = new RespOutput(_reply, _protocol);
-        output.Error(error);
-        output.Flush();
-    }
-
-    public void Single(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
-    {
-        var batch = CommandBatch.Rent();
-        batch.Add(kind, key, value, flags);
-        Answer(batch, Shape.Single);
-    }
-
-    public void SingleWithNumber(
-        CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
-    {
-        var batch = CommandBatch.Rent();
-        batch.AddWithNumber(kind, key, number, value, flags);
-        Answer(batch, Shape.Single);
-    }
-
-    public void SetIfAbsent(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        var batch = CommandBatch.Rent();
-        batch.Add(CommandKind.Set, key, value, CommandFlags.IfAbsent);
-        Answer(batch, Shape.Sum);
-    }
-
-    public void PerKey(CommandKind kind, CommandArguments arguments)
-    {
-        var batch = CommandBatch.Rent();
-        for (int i = 1; i < arguments.Count; i++) batch.Add(kind, arguments[i], flags: kind == CommandKind.Get ? CommandFlags.AnyType : 0);
-        Answer(batch, kind == CommandKind.Get ? Shape.Array : Shape.Sum);
-    }
-
-    public void SetMany(CommandArguments arguments)
-    {
-        var batch = CommandBatch.Rent();
-        batch.AddSetMany();
-        for (int i = 1; i < arguments.Count; i += 2) batch.AddPair(arguments[i], arguments[i + 1]);
-        Answer(batch, Shape.Single);
-    }
-
-    private enum Shape
-    {
-        Single,
-        Array,
-
-        /// <summary>Of integers, and of 1 for each ok.</summary>
-        Sum,
-    }
-
-    private void Answer(CommandBatch batch, Shape shape)
-    {
-        try
-        {
-            var output = new RespOutput(_reply, _protocol);
-            if (shape == Shape.Array) output.ArrayHeader(batch.Count);
-            long sum = 0;
-            for (int i = 0; i < batch.Count; i++)
-            {
-                evaluator.EvaluateNested(batch, i);
-                Keyspace.Spend(10 + batch.ReplyBytes(i).Length / 1024);
-                if (shape == Shape.Sum) sum += batch.ReplyTo(i).Kind == ReplyKind.Ok ? 1 : batch.ReplyTo(i).Integer;
-                else batch.WriteReply(i, ref output);
-            }
-
-            if (shape == Shape.Sum) output.Integer(sum);
-            output.Flush();
-        }
-        finally
-        {
-            batch.Release();
-        }
+        return command.AddsData && staged.Keyspace.RefusesData ? MemoryRules.Full : null;
     }
 }

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
 {
-    /// <summary>Up to this size the keys of one MGET in a batch are read at one point.</summary>
+    /// <summary>Up to this size the keys of one MGET in a batch are read in one turn. The rest are <see cref="ResumedReads"/>.</summary>
     private const int JoinedBytesMax = KeyOperationFormat.ValueBytesMax;
 
     /// <summary>The limit for a batch without an allowance. It fits in one peer message.</summary>
@@ -32,29 +32,31 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     }
 
     /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>
-    public bool Admits(CommandBatch batch, int index)
+    public bool Admits(CommandBatch batch, int index, ValueFetch? fetched = null)
     {
         ref readonly var command = ref batch[index];
         if (!ReturnsBytes(command)) return true;
         long expected = batch.ExpectedReplyBytes;
         if (!batch.Allowance.IsPresent)
         {
-            if (expected <= JoinedBytesMax || expected + SizeOf(batch, index) <= BatchBytesMax) return true;
+            if (expected <= JoinedBytesMax || expected + SizeOf(batch, index, fetched) <= BatchBytesMax) return true;
             batch.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
             return false;
         }
 
-        bool isJoined = index > 0 && IsJoined(command);
-        if (expected >= (isJoined ? JoinedBytesMax : batch.Allowance.Bytes))
+        if (index == 0 && command.IsJoined && !ResumedReads.TryContinue(store, batch)) return false;
+        bool isJoined = index > 0 && command.IsJoined;
+        if (expected >= (isJoined ? StepBytesOf(batch) : batch.Allowance.Bytes))
         {
             Defer(batch, index);
+            if (isJoined) batch.ReplyAt(index).Integer = ResumedReads.Mark(store, batch, index);
             return false;
         }
 
         if (command.Kind == CommandKind.Scan) batch.ColdBytes += ScanBytes;
         if (isJoined || !memory.IsShort) return true;
-        long bytes = SizeOf(batch, index);
-        for (int i = index + 1; i < batch.Count && IsJoined(batch[i]); i++) bytes += SizeOf(batch, i);
+        long bytes = SizeOf(batch, index, fetched);
+        for (int i = index + 1; i < batch.Count && batch[i].IsJoined; i++) bytes += SizeOf(batch, i, fetched);
         return HasRoom(batch, index, bytes);
     }
 
@@ -74,7 +76,8 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         if (batch.Allowance.IsPresent && expected >= batch.Allowance.Bytes) EndChain(batch);
     }
 
-    private void Defer(CommandBatch batch, int from)
+    /// <summary>The connection submits these commands again, and then the later batches of the chain.</summary>
+    public void Defer(CommandBatch batch, int from)
     {
         batch.DeferFrom(from);
         EndChain(batch);
@@ -87,18 +90,23 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         if (_ended.Count > EndedMax) _ended.Remove(_endedInOrder.Dequeue());
     }
 
-    private int SizeOf(CommandBatch batch, int index)
+    /// <summary>A command that lacks the head of its string is interrupted, and asks again with it.</summary>
+    private int SizeOf(CommandBatch batch, int index, ValueFetch? fetched)
     {
         if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction or CommandKind.Call) return 0;
-        var key = batch.Key(index);
+        var key = batch.ReadOnly
+            ? store.Databases.CommittedKeyOf(batch[index].Database, batch.Key(index))
+            : store.Databases.KeyOf(batch[index].Database, batch.Key(index));
         var lookup = batch.ReadOnly ? store.FindCommitted(key) : store.Find(key);
         int length = lookup.Found ? Math.Max(0, lookup.ValueLength(key.Length)) : 0;
-        return batch[index].Kind == CommandKind.GetRange ? CommittedReader.RangeOf(batch.Value(index), length).Length : length;
+        if (lookup.Tag == StringHead.Tag && new PagedStrings(store, !batch.ReadOnly, fetched).TryReadHead(key, lookup, out var head))
+            length = head.Length;
+        return batch.RequestAt(index).RangeIn(length).Length;
     }
 
-    private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
+    private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - CommandBatch.RepliesHeadBytes(batch.Count));
 
-    private static bool IsJoined(in Command command) => command.Kind == CommandKind.Get && (command.Flags & CommandFlags.Joined) != 0;
+    private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
 
     private static bool ReturnsBytes(in Command command) => command.Kind switch
     {

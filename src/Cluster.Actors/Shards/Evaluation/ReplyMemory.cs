@@ -9,8 +9,8 @@ internal sealed class ReplyMemory(TimeProvider time)
     private const int SmallBytesMax = 64 << 10;
     private const int MediumBytesMax = Peers.PeerItem.WholeBytesMax;
 
-    private Account _medium = new(48L << 20, time);
-    private Account _large = new(128L << 20, time);
+    private Account _medium = new(MemoryBudget.Scale(48L << 20), time);
+    private Account _large = new(MemoryBudget.Scale(128L << 20), time);
 
     public bool IsShort => _medium.IsFull || _large.IsFull;
 
@@ -33,9 +33,12 @@ internal sealed class ReplyMemory(TimeProvider time)
 
         public long BytesMax => bytesMax;
 
-        public bool IsFull => Volatile.Read(ref _bytes) >= bytesMax;
+        /// <summary>Also while the connections hold so much that more replies would have some of them closed.</summary>
+        public bool IsFull => IsSpent || MemoryBudget.OfProcess.AreClientsNearLimit;
 
-        public bool IsStuck => IsFull && time.GetElapsedTime(Volatile.Read(ref _changedAt)) > StuckAfter;
+        private bool IsSpent => Volatile.Read(ref _bytes) >= bytesMax;
+
+        public bool IsStuck => IsSpent && time.GetElapsedTime(Volatile.Read(ref _changedAt)) > StuckAfter;
 
         public void Add(long bytes)
         {

@@ -33,7 +33,9 @@ internal static class ScanReader
         int left = BatchKeysMax;
         foreach (var earlier in cold) left -= earlier.Page?.Count ?? 0;
         int count = Math.Max(1, Math.Min(BinaryPrimitives.ReadInt32LittleEndian(arguments[8..]), left));
-        cold.Add(new ColdValue(index, default, Pin: null, now, store.TakeScanPage(from, count, withPending, ScanCursor.PositionStep)));
+        int space = withPending ? store.Databases.SpaceOf(batch[index].Database) : store.Databases.CommittedSpaceOf(batch[index].Database);
+        var page = store.TakeScanPage(from, count, withPending, ScanCursor.PositionStep, space);
+        cold.Add(new ColdValue(index, default, Pin: null, now, page));
     }
 
     /// <summary>Blocks. The reply ends early when the batch has no <paramref name="steps"/> left.</summary>
@@ -85,13 +87,13 @@ internal static class ScanReader
 
             if (outcome == ValueReadOutcome.Gone) throw new ValueGoneException();
             if (outcome != ValueReadOutcome.Copied) continue;
-            var key = name.AsSpan(0, length);
+            var key = SpaceKeys.NameOf(name.AsSpan(0, length));
             steps -= length;
             // As in Redis, not even "**" matches the empty name. A single star arrives as no pattern.
-            bool matches = pattern.IsEmpty || (length > 0 && GlobPattern.Matches(pattern, key, ref steps));
+            bool matches = pattern.IsEmpty || (!key.IsEmpty && GlobPattern.Matches(pattern, key, ref steps));
             if (steps < 0) return resumeAt;
             if (!matches) continue;
-            BinaryPrimitives.WriteInt32LittleEndian(reply.Reserve(sizeof(int)), length);
+            BinaryPrimitives.WriteInt32LittleEndian(reply.Reserve(sizeof(int)), key.Length);
             reply.Append(key);
         }
 

@@ -3,22 +3,20 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
-// All keys of the shard, with the staged writes. The order and the cursors are those of SCAN.
+// The database's keys in the shard, with the staged writes. The order and the cursors are those of SCAN.
 internal sealed partial class StagedKeys
 {
-    private const long EndPosition = 1L << 32;
-
     private readonly ByteBuffer _name = new();
 
     public long CountKeys()
     {
         SeeAllPending();
-        long count = _view == KeyView.Newest ? _store.CountWithPending() : _store.Count;
+        long count = _view == KeyView.Newest ? _store.CountWithPending(_space) : _store.CountIn(_space);
         foreach (ref readonly var operation in Writes.Operations)
         {
             Keyspace.Spend();
             var hash = _store.HashOf(Writes.KeyOf(operation));
-            if (hash.IsHidden) continue;
+            if (hash.IsHidden || hash.Space != _space) continue;
             var stored = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
             count += (operation.Kind == KeyOperationKind.Put ? 1 : 0) - (stored.Found ? 1 : 0);
         }
@@ -31,30 +29,28 @@ internal sealed partial class StagedKeys
     public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false)
     {
         SeeAllPending();
-        Keyspace.Spend(10 + count + Writes.Operations.Length / 64);
+        Keyspace.Spend(10 + count);
         var given = ScanCursor.Of(cursor);
         uint from = given.Epoch == ScanReader.EpochOf(_store) ? given.Position : 0, next;
         do names.Clear();
         while (!TryAddStoredNames(from, count, type, names, deletesExpired, out next));
 
-        long end = next == 0 ? EndPosition : next;
-        foreach (ref readonly var operation in Writes.Operations)
+        foreach (var (_, index) in Writes.InScanOrder(from, unchecked(next - 1)))
         {
+            ref readonly var operation = ref Writes.Operations[index];
             if (operation.Kind != KeyOperationKind.Put || (type is not null && type != KeyTags.TypeOf(operation.Tag))) continue;
             Keyspace.Spend();
-            var key = Writes.KeyOf(operation);
-            var hash = _store.HashOf(key);
-            uint position = ScannedKey.PositionOf(hash);
             bool hasExpired = operation.ExpiresAt != 0 && operation.ExpiresAt <= ClusterTime;
-            if (!hash.IsHidden && !hasExpired && position >= from && position < end) AddName(key, names);
+            if (Writes.Hashes[index].Space == _space && !hasExpired) AddName(Writes.KeyOf(operation), names);
         }
 
         _name.Reset();
         return next == 0 ? 0 : CursorAt(next);
     }
 
-    private static void AddName(ReadOnlySpan<byte> name, ByteBuffer names)
+    private static void AddName(ReadOnlySpan<byte> key, ByteBuffer names)
     {
+        var name = SpaceKeys.NameOf(key);
         names.AppendVarint(name.Length);
         names.Append(name);
     }
@@ -94,13 +90,13 @@ internal sealed partial class StagedKeys
         var locations = new List<ValueLocation>();
         if (_view == KeyView.Frozen)
         {
-            ulong cursor = _store.ScanCommitted((ulong)from << 32, count, locations);
-            while ((cursor >> 32) % ScanCursor.PositionStep != 0) cursor = _store.ScanCommitted(cursor, 0, locations);
+            ulong cursor = _store.ScanCommitted((ulong)from << 32, count, locations, _space);
+            while ((cursor >> 32) % ScanCursor.PositionStep != 0) cursor = _store.ScanCommitted(cursor, 0, locations, _space);
             next = (uint)(cursor >> 32);
             return locations;
         }
 
-        using var page = _store.TakeScanPage(from, count, withPending: _view == KeyView.Newest, ScanCursor.PositionStep);
+        using var page = _store.TakeScanPage(from, count, withPending: _view == KeyView.Newest, ScanCursor.PositionStep, _space);
         foreach (var key in page.InOrder()) locations.Add(key.Location);
         next = page.Next;
         return locations;

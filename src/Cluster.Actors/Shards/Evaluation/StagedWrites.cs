@@ -16,6 +16,9 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>The file number that marks a staged value. Real files are numbered upward from the low end.</summary>
     private const uint StagedFile = uint.MaxValue;
 
+    /// <summary>An operation's entries here, and among the pending keys.</summary>
+    private const int OperationBytes = 192;
+
     private const int KeptMax = 1024;
 
     /// <summary>Enough for a run of changes in a large sorted set.</summary>
@@ -27,7 +30,14 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>The room of each operation's value.</summary>
     private readonly List<int> _capacities = [];
 
+    private readonly MemoryLease _lease = new(store.Memory);
     private KeyList<KeyHash> _hashes = new();
+    private long _usedBytes;
+
+    /// <summary>The clients' keys among the first <see cref="_ordered"/> operations. Only a scan fills it.</summary>
+    private readonly SortedSet<(uint Position, int Index)> _order = [];
+
+    private int _ordered;
 
     public ReadOnlySpan<byte> Bytes => _bytes.Written;
 
@@ -39,19 +49,32 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>A key has been deleted or given a string. A change feed must show that, whatever follows.</summary>
     public bool HasStringOrDelete { get; private set; }
 
+    /// <summary>The command has its reply, so the page that keeps it must not be refused for memory.</summary>
+    public bool IsAccepted { get; set; }
+
     public static CommandLimitException TooLarge() => new("ERR the transaction is too large");
 
     /// <summary>Whether the location came from <see cref="TryFind"/>.</summary>
     public static bool Holds(ValueLocation location) => location.File == StagedFile;
 
     /// <summary>Whether a value of that size can be added, with room to spare in the record.</summary>
-    public bool HasRoom(int bytes) => _bytes.Length + bytes < KeyOperationFormat.ValueBytesMax;
+    public bool HasRoom(int bytes) =>
+        _bytes.Length + bytes + (long)_operations.Count * KeyOperationFormat.HeaderBytes(true) < RecordFormat.RecordBytesMax - 4096;
+
+    /// <inheritdoc cref="IStagedKeys.UseMemory"/>
+    public void UseMemory(long bytes)
+    {
+        if (!_lease.TryCover(_usedBytes += bytes) && bytes > 0 && !IsAccepted) throw CommandLimitException.NoMemory();
+    }
 
     public void Clear()
     {
-        HasStringOrDelete = false;
+        _lease.ShrinkTo(_usedBytes = 0);
+        HasStringOrDelete = IsAccepted = false;
         _operations.Clear();
         _capacities.Clear();
+        if (_ordered > 0) _order.Clear();
+        _ordered = 0;
         _bytes.Reset(KeptBytesMax);
         if (_operations.Capacity <= KeptMax) _hashes.Clear();
         else (_hashes, _operations.Capacity, _capacities.Capacity) = (new(), 0, 0);
@@ -72,6 +95,14 @@ internal sealed class StagedWrites(ShardStore store)
         return true;
     }
 
+    /// <summary>The operations on clients' keys between two positions of a scan, both included.</summary>
+    public SortedSet<(uint Position, int Index)> InScanOrder(uint first, uint last)
+    {
+        for (; _ordered < _operations.Count; _ordered++)
+            if (!Hashes[_ordered].IsHidden) _order.Add((ScannedKey.PositionOf(Hashes[_ordered]), _ordered));
+        return _order.GetViewBetween((first, 0), (last, int.MaxValue));
+    }
+
     public ReadOnlySpan<byte> KeyOf(in KeyOperation operation) => _bytes.Slice(operation.KeyOffset, operation.KeyLength);
 
     public ReadOnlySpan<byte> ValueOf(ValueLocation location)
@@ -80,24 +111,31 @@ internal sealed class StagedWrites(ShardStore store)
         return _bytes.Slice(operation.ValueOffset, operation.ValueLength);
     }
 
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0, byte tag = 0)
+    /// <summary>Returns the room for the value. The caller fills it before the next write.</summary>
+    /// <param name="kept">How much of the key's staged value stays.</param>
+    public Span<byte> Put(ReadOnlySpan<byte> key, int length, long expiresAt = 0, byte tag = 0, int kept = 0)
     {
-        if (value.Length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
+        if (length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
         ref var operation = ref OperationOf(key, out int index);
-        HasStringOrDelete |= tag == 0 && !PageKey.Is(key);
+        HasStringOrDelete |= KeyTags.TypeOf(tag) == KeyType.String && !PageKey.Is(key);
         int offset = operation.ValueOffset, room = _capacities[index];
-        if (value.Length > room)
+        if (length > room && room > 0 && offset + room == _bytes.Length)
         {
-            // A page that a script writes again and again tends to grow.
-            room = room == 0 ? value.Length : value.Length + Math.Min(value.Length, 4096);
+            Reserve((_capacities[index] = length) - room);
+        }
+        else if (length > room)
+        {
+            // What grows once tends to grow again. Doubling keeps the abandoned copies smaller than the last one.
+            room = Math.Clamp(2 * room, length, KeyOperationFormat.ValueBytesMax);
             offset = Reserve(_capacities[index] = room);
+            _bytes.Slice(operation.ValueOffset, kept).CopyTo(_bytes.Range(offset, kept));
         }
 
-        value.CopyTo(_bytes.Range(offset, value.Length));
         operation = operation with
         {
-            Kind = KeyOperationKind.Put, ValueOffset = offset, ValueLength = value.Length, ExpiresAt = expiresAt, Tag = tag,
+            Kind = KeyOperationKind.Put, ValueOffset = offset, ValueLength = length, ExpiresAt = expiresAt, Tag = tag,
         };
+        return _bytes.Range(offset, length);
     }
 
     public void Remove(ReadOnlySpan<byte> key)
@@ -110,6 +148,7 @@ internal sealed class StagedWrites(ShardStore store)
     private int Reserve(int bytes)
     {
         if ((long)_bytes.Length + bytes > BytesMax) throw TooLarge();
+        UseMemory(2L * bytes); // here and in the record
         _bytes.Reserve(bytes);
         return _bytes.Length - bytes;
     }
@@ -119,6 +158,7 @@ internal sealed class StagedWrites(ShardStore store)
         var hash = store.HashOf(key);
         if ((index = _hashes.IndexOf(hash)) < 0)
         {
+            UseMemory(OperationBytes);
             index = _operations.Count;
             _hashes.Add(hash);
             _operations.Add(new KeyOperation(KeyOperationKind.Delete, _bytes.Length, key.Length, 0, 0));

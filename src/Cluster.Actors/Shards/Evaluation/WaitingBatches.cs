@@ -11,6 +11,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 {
     private readonly ReleaseQueue<long> _release = new();
     private readonly RingDeque<CommandBatch?> _waiting = new();
+    private readonly Queue<(Lsn Through, Action End)> _tracedSyncs = new();
     private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
     private long _first;
 
@@ -27,7 +28,13 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 
     public void CommitAdvanced(Lsn commit) => _release.CommitAdvanced(commit);
 
-    public void FlushedThrough(Lsn flushed) => _release.FlushedThrough(flushed);
+    public void FlushedThrough(Lsn flushed)
+    {
+        _release.FlushedThrough(flushed);
+        while (_tracedSyncs.TryPeek(out var sync) && sync.Through <= flushed) _tracedSyncs.Dequeue().End();
+    }
+
+    public void TraceSync(Lsn through, WriteTrace trace) => _tracedSyncs.Enqueue((through, trace.BeginSync()));
 
     public void ReadsConfirmed(long ticket) => _release.ReadsConfirmed(ticket);
 
@@ -79,6 +86,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         }
 
         _first = 0;
+        _tracedSyncs.Clear();
     }
 
     /// <summary>Returns a forwarded batch with a failed or unknown outcome to its sender, which retries at the next leader.</summary>

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Actors.Shards;
 
@@ -17,10 +18,10 @@ internal sealed class BatchExecutor(
     private const int DataFetchesMax = 12;
 
     /// <summary>Above this size of fetched values, nothing is prefetched.</summary>
-    private const long PrefetchBytesMax = 64L << 20;
+    private static long PrefetchBytesMax => MemoryBudget.Scale(64L << 20);
 
     /// <summary>Above this size of fetched values, commands that need more are rejected.</summary>
-    private const long FetchBytesMax = 512L << 20;
+    private static long FetchBytesMax => MemoryBudget.Scale(512L << 20);
 
     private readonly Leadership _leadership = context.Leadership;
     private readonly HeldBatches _held = new();
@@ -51,9 +52,6 @@ internal sealed class BatchExecutor(
 
     public void BeginTurn() => evaluator.TurnSteps = 0;
 
-    /// <inheritdoc cref="CommandPrefetch.Fetch(ShardQueue)"/>
-    public int PrefetchQueued(ShardQueue queue) => evaluator.Prefetch.Fetch(queue);
-
     public void Execute(CommandBatch batch)
     {
         _long?.KillIfAsked(batch);
@@ -69,18 +67,17 @@ internal sealed class BatchExecutor(
             return;
         }
 
-        var dependency = ReplyDependency.None;
-        int next = Evaluate(batch, 0, fetched: null, ref dependency);
-        if (next >= batch.Count)
+        var evaluation = Evaluate(batch);
+        if (evaluation.Need == Need.Nothing)
         {
-            Finish(batch, evaluator.Cold, evaluator.Settle(batch, 0, dependency));
+            Finish(batch, evaluation.Cold, evaluation.Dependency);
             return;
         }
 
-        var held = new HeldBatch(batch) { Next = next, Dependency = dependency };
-        if (evaluator.Cold.Count > 0) held.Cold = [.. evaluator.Cold];
+        var held = new HeldBatch(batch);
+        held.Advance(evaluation);
         _held.Add(held);
-        Fetch(held);
+        Fetch(held, evaluation.Need, evaluation.Wanted);
     }
 
     public void ValuesFetched(ValueFetch fetch)
@@ -88,6 +85,7 @@ internal sealed class BatchExecutor(
         fetch.IsDone = true;
         var held = fetch.For!;
         if (held.Fetch != fetch) fetch.Release();
+        else if (fetch.Damage is { } damage) AwaitRepair(held, damage);
         else if (fetch.Failure is { } failure)
         {
             context.Journal.Error(failure, "reading values from disk has failed");
@@ -111,17 +109,15 @@ internal sealed class BatchExecutor(
 
     public void LongCommandDone(LongCommand command)
     {
-        if (command != _long)
-        {
-            command.Release();
-            return;
-        }
-
-        if (command.Failure is { } failure) context.Journal.Error(failure, "a long command has failed and changed nothing");
+        if (command != _long) return; // It was abandoned.
+        var damage = RepairWaits.DamageOf(command.Failure);
+        if (damage is null && command.Failure is { } failure)
+            context.Journal.Error(failure, "a long command has failed and changed nothing");
         if (command.Killed != default) evaluator.Keyspace.Scripts.Killed = command.Killed;
         var held = _alone!;
         (_alone, _long) = (null, null);
-        if (_leadership.CanFinishAccepted) Resume(held, command);
+        if (damage is not null) AwaitRepair(held, damage);
+        else if (_leadership.CanFinishAccepted) Resume(held, command);
         command.Release();
         if (_leadership.CanFinishAccepted) ResumeLanes();
     }
@@ -129,7 +125,7 @@ internal sealed class BatchExecutor(
     /// <summary>Ends the long command with that error and without effects. Returns false if none runs.</summary>
     public bool StopLongCommand(string error)
     {
-        _long?.Evaluator.Stop(error);
+        _long?.Stop(error);
         return _long is not null;
     }
 
@@ -146,6 +142,7 @@ internal sealed class BatchExecutor(
             // The rest of the timeout is for its reply, and for the commands that have waited behind it.
             if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
                 StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
+            while (!RunsAlone && _held.FirstOlderThan(now - context.WriteTimeoutMicros / 2, toDefer: true) is { } slow) DeferRest(slow);
             long heldMax = RunsAlone ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
             while (_held.FirstOlderThan(now - heldMax) is { } held) RejectRest(held, HoldReason);
             CommitAdvanced();
@@ -183,36 +180,45 @@ internal sealed class BatchExecutor(
 
     private void AbandonLongCommand()
     {
-        StopLongCommand("ERR the command was abandoned");
+        _long?.Abandon();
         (_alone, _long) = (null, null);
     }
 
-    private int Evaluate(CommandBatch batch, int from, ValueFetch? fetched, ref ReplyDependency dependency)
+    private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null, LongCommand? finished = null)
     {
         _evaluating = batch;
-        evaluator.Impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
-        int next = evaluator.Evaluate(batch, from, _leadership.Term, fetched, ref dependency);
-        Commands += next - from;
+        int from = held?.Next ?? 0;
+        var last = context.Store.LastLsn;
+        batch.Trace?.Enter(WriteTrace.Execute, context.Self);
+        byte[]? impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
+        var evaluation = evaluator.Evaluate(batch, _leadership.Term, held, finished, impossible);
+        Commands += evaluation.Next - from;
+        context.Cell.Counters.Evaluated(batch, from, evaluation.Next);
+        if (batch.Trace is { } trace)
+        {
+            trace.Enter(evaluation.Need == Need.Nothing ? WriteTrace.Quorum : WriteTrace.Held, context.Self);
+            if (context.Store.LastLsn > last) waiting.TraceSync(context.Store.LastLsn, trace);
+        }
+
         _evaluating = null;
-        evaluator.LogFault(context.Journal);
         LogScriptLines();
-        if (batch.ArgumentsAt is not null) largeRecords.Note(batch, from, next);
-        return next;
+        if (batch.ArgumentsAt is not null && largeRecords.Note(batch, from, evaluation.Next)) throttle.SentAhead();
+        return evaluation;
     }
 
     private void LogScriptLines()
     {
         while (evaluator.Keyspace.Scripts.TryTakeLogLine(out var line))
         {
-            if (line.IsWarning) context.Journal.Warning("script: " + line.Text);
-            else context.Journal.Info("script: " + line.Text);
+            if (line.IsWarning) context.Journal.Warning("script: {Text}", line.Text);
+            else context.Journal.Info("script: {Text}", line.Text);
         }
     }
 
     /// <summary>Every command has its reply, or a value on disk that is its reply.</summary>
-    private void Finish(CommandBatch batch, List<ColdValue> cold, in ReplyDependency dependency)
+    private void Finish(CommandBatch batch, List<ColdValue>? cold, in ReplyDependency dependency)
     {
-        if (cold.Count > 0) coldReads.Start(batch, cold, dependency, _leadership.Term);
+        if (cold is not null) coldReads.Start(batch, cold, dependency, _leadership.Term);
         else if (dependency.IsNone) batch.Complete();
         else waiting.Add(batch, dependency);
     }
@@ -235,16 +241,14 @@ internal sealed class BatchExecutor(
     private void Prefetch(HeldBatch held)
     {
         if (_held.FetchBytes > PrefetchBytesMax) return;
-        evaluator.LookAhead(held.Batch, 0);
-        if (evaluator.TakeWanted() is not { } wanted) return;
+        if (evaluator.LookAhead(held.Batch, 0) is not { } wanted) return;
         if (wanted.TryStart(held, context.Workers, context.Mailbox)) _held.SetFetch(held, wanted);
         else wanted.Release();
     }
 
-    private void Fetch(HeldBatch held)
+    private void Fetch(HeldBatch held, Need need, ValueFetch? wanted)
     {
-        if (evaluator.NeedsTurn) return;
-        var wanted = evaluator.TakeWanted();
+        if (need is Need.Turn or Need.Space) return;
         _held.SetFetch(held, null);
         if (held.Batch is { Owner: CombinedBatch, MayBeAppended: false })
         {
@@ -255,7 +259,7 @@ internal sealed class BatchExecutor(
             return;
         }
 
-        if (wanted is null || (evaluator.MayUseWorker && held.Attempts >= DataFetchesMax))
+        if (wanted is null || (need == Need.ValuesOrWorker && held.Attempts >= DataFetchesMax))
         {
             wanted?.Release();
             _alone = held;
@@ -263,6 +267,7 @@ internal sealed class BatchExecutor(
             return;
         }
 
+        wanted.IsNeeded = true;
         bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
         if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
         {
@@ -274,6 +279,20 @@ internal sealed class BatchExecutor(
         RejectRest(held, ShardErrors.ReadersBusy);
     }
 
+    /// <summary>The next command has met damage and changed nothing. It runs again after the repair, or it alone fails.</summary>
+    private void AwaitRepair(HeldBatch held, DamageNotice damage)
+    {
+        held.AwaitsRepair = context.RepairWaits.TryAdd(damage, () =>
+        {
+            held.AwaitsRepair = false;
+            if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
+        });
+        if (held.AwaitsRepair) return;
+        if (damage.Range is not null) RejectRest(held, ShardErrors.ReadersBusy);
+        else if (held.Batch.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
+        else held.Batch.SetError(held.Next, ShardErrors.Damaged);
+    }
+
     private void ResumeLanes()
     {
         foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
@@ -282,29 +301,24 @@ internal sealed class BatchExecutor(
     private void ResumeLane(object lane)
     {
         while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && (!held.Batch.HasWrite || throttle.MayWrite()))
-            Resume(held, finished: null);
+            if (Resume(held, finished: null) == Need.Space) return;
     }
 
     /// <param name="finished">The result of its next command, if that has run on a worker.</param>
-    private void Resume(HeldBatch held, LongCommand? finished)
+    private Need Resume(HeldBatch held, LongCommand? finished)
     {
-        var batch = held.Batch;
-        int began = held.Next;
-        var dependency = held.Dependency;
-        evaluator.Finished = finished;
-        held.Next = Evaluate(batch, began, held.Fetch, ref dependency);
-        evaluator.Finished = null;
-        held.Dependency = dependency;
-        if (held.Next > began) held.Attempts = 0;
-        if (evaluator.Cold.Count > 0) (held.Cold ??= []).AddRange(evaluator.Cold);
-        if (held.Next < batch.Count)
+        var evaluation = Evaluate(held.Batch, held, finished);
+        held.Advance(evaluation);
+        if (evaluation.Need != Need.Nothing)
         {
-            Fetch(held);
-            return;
+            if (evaluation.Need == Need.Turn && !IsTurnSpent) _held.EndTurn(held);
+            Fetch(held, evaluation.Need, evaluation.Wanted);
+            return evaluation.Need;
         }
 
         _held.RemoveFirst(held);
-        Finish(batch, held.Cold ?? evaluator.Cold, evaluator.Settle(batch, began, dependency));
+        Finish(held.Batch, held.Cold, held.Dependency);
+        return Need.Nothing;
     }
 
     /// <summary>For the first batch of a lane. Its evaluated commands keep their replies.</summary>
@@ -315,10 +329,16 @@ internal sealed class BatchExecutor(
         FinishHeld(held);
     }
 
+    /// <summary>Back-pressure for a pipeline that writes more than fits into one timeout. The rest comes again with a new one.</summary>
+    private void DeferRest(HeldBatch held)
+    {
+        evaluator.Limiter.Defer(held.Batch, held.Next);
+        FinishHeld(held);
+    }
+
     private void FinishHeld(HeldBatch held)
     {
-        _held.RemoveFirst(held);
-        evaluator.Cold.Clear();
-        Finish(held.Batch, held.Cold ?? evaluator.Cold, held.Dependency);
+        _held.RemoveFirst(held, isServed: held.Batch.HasDeferred);
+        Finish(held.Batch, held.Cold, held.Dependency);
     }
 }

@@ -26,7 +26,9 @@ internal sealed class CommandIntake(
 
     private long _accepted;
 
-    public bool HasWaiting => _forwards.QueuedCount + _forwards.UnansweredCount + _large.Count > 0;
+    public bool HasWaiting => _forwards.QueuedCount + _forwards.UnansweredCount + _large.Count > 0 || !HeldReads.IsEmpty;
+
+    public HeldReads HeldReads { get; } = new(context);
 
     /// <summary>While the turn is spent it does nothing. The replica calls it again when the next one begins.</summary>
     public void Drain(long now)
@@ -38,13 +40,11 @@ internal sealed class CommandIntake(
         executor.ResumeHeld();
         int taken = 0;
         for (; _leadership.CanAppend && taken < BatchesPerWakeMax && _forwards.TryTakeQueued(out var batch); taken++) Execute(batch);
-        for (int prefetchedEnd = 0; taken < BatchesPerWakeMax; taken++)
+        for (; HeldReads.TryTakeReady(out var held); held.Fetch?.Release()) Serve(held.Batch, held.Fetch);
+        for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
         {
-            if (taken >= prefetchedEnd && queue.Count > 1 && _leadership.CanAppend) prefetchedEnd = taken + executor.PrefetchQueued(queue);
-            if (!_blocked.TryTake(out var batch)) break;
             batch.TakeSequence(hybrid);
-            bool isLocal = reads.Serves(batch);
-            if (!isLocal || !reads.TryRead(batch)) Admit(batch);
+            bool isLocal = Serve(batch, heads: null);
             // Local reads cannot be held, so they wait in the queue.
             if (executor.IsTurnSpent ? isLocal : executor.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
         }
@@ -52,6 +52,15 @@ internal sealed class CommandIntake(
         MoveLargeWrites(now);
         if (queue.Count > 0 || queue.HasInterrupted || (_leadership.CanAppend && _forwards.CanTakeQueued))
             context.Mailbox.Post(Wake.Instance);
+    }
+
+    /// <summary>Returns true if the batch was one for this replica's own keys.</summary>
+    private bool Serve(CommandBatch batch, ValueFetch? heads)
+    {
+        if (HeldReads.TryHoldBehind(batch)) return false;
+        bool isLocal = reads.Serves(batch);
+        if (!isLocal || !(reads.TryRead(batch, heads) || (heads is null && HeldReads.TryFetchHeads(batch)))) Admit(batch);
+        return isLocal;
     }
 
     /// <summary>Takes over a batch that another node has forwarded. Returns false if it is rejected, incomplete or a duplicate.</summary>
@@ -73,7 +82,10 @@ internal sealed class CommandIntake(
             batch.Shard = context.Shard;
             batch.Progress.SubmittedAt = now;
             parking.NoteActivity(now);
-            if (_leadership.CanAppend) Execute(batch);
+            // The sender may have far more memory than this node.
+            bool fits = batch.ArgumentBytes <= MemoryLease.SmallBytes || context.Store.Memory.HasRoom(batch.ArgumentBytes);
+            if (_leadership.CanAppend && !fits) batch.Reject(ShardErrors.LargeValuesWait);
+            else if (_leadership.CanAppend) Execute(batch);
             else if (!WaitingBatches.TryGiveBack(batch)) batch.Reject(ShardErrors.LeaderChanged);
             return true;
         }

@@ -1,19 +1,40 @@
 using System.Numerics;
 using System.Text;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>Rejects writes that cannot meet their commit policy before they are appended (R10). Their outcome is then certain.</summary>
+/// <summary>
+/// Rejects writes that cannot meet their commit policy before they are appended (R10). Their outcome is then certain. It also tells the
+/// core which members are absent, which ends the wait of appended writes that need them.
+/// </summary>
 internal sealed class PolicyCheck(ReplicaContext context)
 {
     private readonly ReplicaCore _core = context.Core;
     private IReadOnlyDictionary<Guid, int> _regions = new Dictionary<Guid, int>();
 
-    public void RegionsChanged(IReadOnlyDictionary<Guid, int> regions)
+    /// <summary>The nodes that the topology marks as gone or going.</summary>
+    private Guid[] _marked = [];
+
+    private long SilenceMicros => 2 * context.ElectionTimeoutMicros;
+
+    public void Changed(ShardPlacement placement)
     {
-        _regions = regions;
-        _core.RegionsChanged(regions);
+        _core.RegionsChanged(_regions = placement.Regions);
+        _marked = [.. placement.Marks.Where(static mark => mark.Presence != NodePresence.Up || mark.AwaySince != 0).Select(m => m.Node)];
+        ReviewAbsent();
+    }
+
+    /// <summary>A mark may be false or outdated, so it counts only for a member that does not answer this leader either (M12).</summary>
+    public void ReviewAbsent()
+    {
+        for (int i = 0; i < _core.MemberCount; i++)
+        {
+            var member = _core.MemberAt(i);
+            long heardAt = Math.Max(member.EchoedAt, context.Leadership.Since);
+            _core.SetAbsent(i, _marked.Contains(member.Member.Node) && context.Clock.Now - heardAt >= SilenceMicros);
+        }
     }
 
     /// <summary>Null if writes with this policy may be appended.</summary>
@@ -21,23 +42,21 @@ internal sealed class PolicyCheck(ReplicaContext context)
     {
         if (context.Cell.WritesStopped) return ShardErrors.ArchiveBehind.ToArray();
         var policy = requested.Or(context.Settings.CommitPolicy);
-        return policy.Kind is CommitPolicy.AckN or CommitPolicy.Regions ? ShortageOf(policy) : null;
+        return policy.Kind is CommitPolicy.All or CommitPolicy.AckN or CommitPolicy.Regions ? ShortageOf(policy) : null;
     }
 
     private byte[]? ShortageOf(WritePolicy policy)
     {
+        if (_marked.Length > 0) ReviewAbsent();
         var shortage = _core.ShortageOf(policy);
-        if (!shortage.IsNone) return Encoding.UTF8.GetBytes($"NOREPLICAS {shortage}");
-        if (policy.Kind != CommitPolicy.Regions) return null;
-        int reachable = ReachableRegions(context.Clock.Now);
-        if (reachable >= policy.Count) return null;
-        return Encoding.UTF8.GetBytes($"NOREPLICAS {policy} needs voters in {policy.Count} regions, but only {reachable} can be reached: "
-            + "CLUSTER PLACEMENT lists unreachable nodes");
+        if (shortage.IsNone && policy.Kind == CommitPolicy.Regions)
+            shortage = PolicyShortage.OfReachable(policy.Kind, policy.Count, ReachableRegions(context.Clock.Now));
+        return shortage.IsNone ? null : Encoding.UTF8.GetBytes($"NOREPLICAS {shortage}");
     }
 
     private int ReachableRegions(long now)
     {
-        long timeout = 2 * context.ElectionTimeoutMicros;
+        long timeout = SilenceMicros;
         // A new leader first gives every voter time to reply.
         if (now - context.Leadership.Since < timeout) return int.MaxValue;
         ulong regions = _core.Configuration.IsVoter(context.Self) ? RegionBit(context.Self) : 0;

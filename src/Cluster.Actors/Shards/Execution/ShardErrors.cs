@@ -30,11 +30,14 @@ internal static class ShardErrors
         "TRYAGAIN writes of the shard are throttled until a replica has finished its resync"u8;
     public static ReadOnlySpan<byte> QuorumSlow =>
         "TRYAGAIN writes of the shard are throttled until a majority of its replicas catches up"u8;
+    public static ReadOnlySpan<byte> EvictionBehind => "TRYAGAIN writes of the shard wait until enough keys are evicted"u8;
     public static ReadOnlySpan<byte> Loading => "LOADING the replica on this node is recovering"u8;
     public static ReadOnlySpan<byte> Stopping => "CLUSTERDOWN the shard is stopping on this node: ask another one"u8;
     public static ReadOnlySpan<byte> Failed =>
         "MISCONF the shard's storage on this node has failed: see its log, other nodes serve the shard"u8;
 
+    public static ReadOnlySpan<byte> Damaged =>
+        "MISCONF the stored value is damaged, and no replica has supplied an intact copy: see the log of the shard's leader"u8;
     public static ReadOnlySpan<byte> TransferFailed => "TRYAGAIN the leadership transfer timed out: the leader has not changed"u8;
     public static ReadOnlySpan<byte> TransferElsewhere => "TRYAGAIN a node other than the target leads the shard now"u8;
     public static ReadOnlySpan<byte> TransferUnderWay => "TRYAGAIN leadership of the shard is being transferred"u8;

@@ -29,7 +29,14 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// </summary>
     public CommandBatch Batch { get; } = batch;
 
-    public void Release() => Batch.Release();
+    /// <summary>Sending side: where its bytes count until it is released.</summary>
+    internal (ForwardBacklog? Backlog, int Bytes) Charge { get; init; }
+
+    public void Release()
+    {
+        Charge.Backlog?.Left(Charge.Bytes);
+        Batch.Release();
+    }
 }
 
 /// <summary>Append only: travels between nodes.</summary>

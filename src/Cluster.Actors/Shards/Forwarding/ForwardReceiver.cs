@@ -112,9 +112,13 @@ internal sealed class ForwardOrigin(Guid from, int shard, long stream, long term
         if (!_given) peers.Send(
             from, shard, new ForwardReply(stream, batch.OwnerTag, ForwardOutcome.Stale, term, Guid.Empty, batch: null, replies: default));
         _given = true;
+        batch.Trace?.End(batch);
         batch.Release();
     }
 
-    public void Completed(CommandBatch batch) =>
+    public void Completed(CommandBatch batch)
+    {
+        batch.Trace?.End(batch);
         peers.Send(from, shard, new ForwardReply(stream, batch.OwnerTag, ForwardOutcome.Answered, term, self, batch, default));
+    }
 }

@@ -13,7 +13,7 @@ namespace Cluster.Actors.Shards;
 /// long replies, because the session table does not keep them.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
-internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream)
+internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
 {
     /// <summary>How long a former leader may still reply before its batches are abandoned.</summary>
     private const long DoubtGraceMicros = 500_000;
@@ -28,6 +28,10 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private readonly RingDeque<InFlight> _inFlight = new();
     private readonly ForwardDoubts _doubts = new(shard);
     private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
+
+
+    /// <summary>Each stream has its own, so that requests to an unreachable leader hold up none to the next.</summary>
+    private ForwardBacklog _backlog = new(settings, time);
 
     private Guid[] _replicas = [];
     private int _nextProbe;
@@ -242,12 +246,20 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
                 continue;
             }
 
+            int bytes = batch.ArgumentsAt?.Contains(_leader) == true ? 0 : batch.ArgumentBytes;
+            if (!_backlog.TryEnter(batch, bytes))
+            {
+                _queued.PushFront(batch);
+                return;
+            }
+
             long number = _nextNumber++;
             _inFlight.PushBack(new InFlight(batch, number));
             batch.NoteDispatch();
+            batch.Trace?.Enter(WriteTrace.Forward, self);
             batch.Retain();
-            peers.Send(_leader, shard,
-                new ForwardRequest(_stream, number, _term, batch, withoutArguments: batch.ArgumentsAt?.Remove(_leader) == true));
+            bool isAhead = batch.ArgumentsAt?.Remove(_leader) == true;
+            peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, isAhead) { Charge = (_backlog, bytes) });
         }
     }
 
@@ -349,6 +361,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         if (_drain is { } drain) _doubts.GiveUpOlderTerms(_term, drain.EndsAt);
         _drain = null;
         _stream++;
+        _backlog = new ForwardBacklog(settings, time);
         _nextNumber = 1;
         _sentThrough = 0;
     }

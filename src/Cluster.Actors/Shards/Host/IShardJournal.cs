@@ -1,11 +1,15 @@
+using Akka.Event;
+
 namespace Cluster.Actors.Shards;
 
-/// <summary>The log lines of one shard. The implementation adds the shard's number.</summary>
+/// <summary>The log of one shard. A message is a template with named fields, and the implementation adds the shard's number.</summary>
 internal interface IShardJournal
 {
-    void Info(string text);
+    void Write(LogLevel level, Exception? cause, string template, params object?[] fields);
 
-    void Warning(string text);
+    void Info(string template, params object?[] fields) => Write(LogLevel.InfoLevel, null, template, fields);
 
-    void Error(Exception? cause, string text);
+    void Warning(string template, params object?[] fields) => Write(LogLevel.WarningLevel, null, template, fields);
+
+    void Error(Exception? cause, string template, params object?[] fields) => Write(LogLevel.ErrorLevel, cause, template, fields);
 }

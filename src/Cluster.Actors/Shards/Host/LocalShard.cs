@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
@@ -17,6 +18,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     private readonly CancellationTokenSource _closing = new();
     private Task? _opened;
     private ShardStore? _store;
+    private ClosedFolderRepair? _closedFiles;
     private volatile IShardMailbox? _mailbox;
     private volatile Exception? _failure;
     private volatile DivergenceMark? _divergence;
@@ -35,6 +37,13 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
 
     /// <summary>Null unless it is open and has not failed. Any thread.</summary>
     public ShardStore? HealthyStore => IsOpening || Failure is not null ? null : _store;
+
+    /// <summary>Any thread.</summary>
+    internal DamageList Damage =>
+        field ?? Interlocked.CompareExchange(ref field, new DamageList(() => _mailbox?.Post(DamageChanged.Instance)), null) ?? field;
+
+    /// <summary>For the host, after an opening has failed.</summary>
+    internal ClosedFolderRepair ClosedFiles => _closedFiles ??= new ClosedFolderRepair(options.Environment.Files, options.Folder, Damage);
 
     public Configuration Initial => options.Initial;
 
@@ -64,6 +73,9 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
     /// <summary>The store may have lost acknowledged records, and <see cref="ClearDoubt"/> has not been called since.</summary>
     internal bool IsInDoubt { get; private set; }
 
+    /// <summary>See <see cref="AcceptedLoss"/>.</summary>
+    internal bool AcceptsLoss { get; set; }
+
     /// <summary>The pause between attempts to get a snapshot. It outlives the replicas that make them.</summary>
     internal BackOff ResyncBackOff { get; } = new();
 
@@ -84,6 +96,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         if (opened is null) return;
         await _closing.CancelAsync().ConfigureAwait(false);
         await opened.ContinueWith(static _ => { }, TaskScheduler.Default).ConfigureAwait(false);
+        _closedFiles?.Dispose();
         if (_store is not { } store) return;
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         store.Close(_ => closed.TrySetResult());
@@ -170,7 +183,8 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         {
             EndOperation();
             if (error is null) return;
-            journal.Warning($"cannot clear the mark of possibly lost records; it is in doubt again at the next start: {error.Message}");
+            journal.Warning("cannot clear the mark of possibly lost records; it is in doubt again at the next start: {Cause}",
+                error.Message);
         });
     }
 
@@ -251,6 +265,8 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
 
     private void Reopen(Reopening reopening, BlockingSteps steps)
     {
+        _closedFiles?.Dispose();
+        _closedFiles = null;
         _store?.Dispose();
         _store = null;
         _failure = null;
@@ -286,6 +302,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
                 ClusterId = options.ClusterId,
                 Environment = options.Environment,
                 Listener = this,
+                Damage = Damage,
                 // A known shard without a folder has lost data. It must not start as an empty voter (R9).
                 CreateIfMissing = isNew || _createEmpty,
                 NodeState = options.StateFile,
@@ -297,6 +314,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
             Merge = options.Merge,
         }));
         IsInDoubt = _store.Recovery.MayHaveLostAcknowledged;
+        AcceptsLoss |= AcceptedLoss.Take(options.Environment.Files, options.Folder);
         _divergence = DivergenceMark.Read(options.Environment.Files, options.Folder);
         _createEmpty = false;
         if (!isNew) steps.Complete();

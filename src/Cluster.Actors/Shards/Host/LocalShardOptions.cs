@@ -31,7 +31,7 @@ public sealed record LocalShardOptions
     /// <summary>This node has no data of the shard and has lost none: see <see cref="LocalShard.IsVacant"/>.</summary>
     public bool StartsVacant { get; init; }
 
-    /// <summary>The node's saved topology named another node for this shard when the process started.</summary>
+    /// <summary>The node's saved topology had other nodes when the process started. Any of them may hold the shard.</summary>
     public bool IsPlacedElsewhere { get; init; }
 
     public long SegmentBytes { get; init; } = 64L << 20;
@@ -46,9 +46,10 @@ public sealed record LocalShardOptions
     /// <summary>Log kept for unreachable replicas and for snapshots in progress. A replica that needs older records must resync.</summary>
     public long WalKeepBytes { get; init; } = 1L << 30;
 
-    /// <summary>Starts a step that blocks on the disk. Recovery reads whole segments, so it must stay off the thread pool.</summary>
-    internal Action<Action> RunBlocking { get; init; } =
-        static step => Task.Factory.StartNew(step, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    /// <summary>Starts a step that blocks on the disk. Recovery reads whole segments, so other work must not wait behind it.</summary>
+    internal Action<Action> RunBlocking { get; init; } = Openers.Post;
+
+    private static WorkerPool Openers { get; } = new("shard-opener", Math.Max(32, 2 * System.Environment.ProcessorCount));
 
     /// <summary>Lets the simulator change what a store is opened with.</summary>
     internal Func<ShardStoreOptions, ShardStoreOptions> AdjustStore { get; init; } = static store => store;

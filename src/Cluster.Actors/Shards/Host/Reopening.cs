@@ -21,6 +21,9 @@ internal abstract record Reopening
     /// <summary>After a disk failure. The log is read again, and data that may be only in the page cache is rewritten (S2).</summary>
     public sealed record AsItIs : Reopening;
 
+    /// <summary>Damage that has prevented the opening was repaired.</summary>
+    public sealed record Mended : Reopening;
+
     /// <summary>A verified snapshot replaces the folder. If that fails, the old replica is reopened and asks again.</summary>
     public sealed record Install(SnapshotManifest Manifest, SnapshotReceiveOptions Options, IShardJournal Journal) : Reopening
     {
@@ -33,7 +36,7 @@ internal abstract record Reopening
             }
             catch (StorageException e)
             {
-                Journal.Error(e, $"the snapshot that ends with LSN {Manifest.Last.Value} was not installed");
+                Journal.Error(e, "the snapshot that ends with LSN {Lsn} was not installed", Manifest.Last.Value);
             }
         }
     }
@@ -47,7 +50,7 @@ internal abstract record Reopening
         public override void Prepare(LocalShard shard)
         {
             if (SnapshotInstall.SetAside(shard.Options.Environment, shard.Options.Folder) is { } aside)
-                Journal.Warning($"its old folder is kept as {aside}; delete it when you no longer need it");
+                Journal.Warning("its old folder is kept as {Folder}; delete it when you no longer need it", aside);
         }
     }
 
@@ -62,7 +65,7 @@ internal abstract record Reopening
             }
             catch (StorageFailedException e)
             {
-                Journal.Error(e, $"its data could not be deleted; delete {shard.Options.Folder} and its copies with a suffix");
+                Journal.Error(e, "its data could not be deleted; delete {Folder} and its copies with a suffix", shard.Options.Folder);
             }
         }
     }

@@ -15,7 +15,7 @@ namespace Cluster.Actors.Shards;
 /// Attaching   open                          Running, when the operations of an earlier host have ended
 /// Running     used by the replica           Reopening after a storage failure, a snapshot or a removal; Fenced after a bug
 /// Reopening   waiting to be closed          Opening, after a back-off and when no operation is in progress
-/// Lost        missing or damaged            Reopening, when a leader on another node is heard
+/// Lost        missing or damaged            Reopening after a repair, or else when a leader on another node is heard
 /// Fenced      in an unknown state           none: the next host reopens the store
 /// </code>
 /// The caller makes one call at a time. Nothing here blocks: the results of disk work come back through the mailbox.
@@ -41,6 +41,7 @@ internal sealed class ShardHost
     private Phase _phase;
     private ShardTicker.Entry? _ticks;
     private ShardReplica? _replica;
+    private ReplicaRepair? _repair;
     private ShardPlacement _placement;
     private Reopening? _reopening;
     private Exception? _loss;
@@ -55,6 +56,7 @@ internal sealed class ShardHost
         _proxy = new ShardProxy(services, local, _mailbox);
         _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
         _cell = services.Directory[local.Shard];
+        _cell.Damage = local.Damage;
         _clock = new MonotonicClock(services.Time);
         _placement = new ShardPlacement([], services.Regions);
         _wake = CommandsQueued;
@@ -79,6 +81,7 @@ internal sealed class ShardHost
     {
         _cell.HasLocalReplica = !_local.IsVacant;
         _cell.State = ShardState.Recovering;
+        _proxy.Blocked.Inherit();
         _services.QueueOf(_local.Shard)?.Attach(_wake);
         _ticks = _services.Ticker.Add(() => _mailbox.Post(ShardTick.Instance));
         if (!_local.IsVacant) AwaitOpening(_local.OpenAsync());
@@ -146,17 +149,23 @@ internal sealed class ShardHost
                 break;
             case ShardPlacement placement:
                 _placement = placement;
-                _proxy.Sender.SetReplicas([.. placement.Nodes]);
+                if (!placement.Nodes.IsEmpty) _proxy.Sender.SetReplicas([.. placement.Nodes]);
+                break;
+            case RepairWork.Step step:
+                step.Finish();
                 break;
             case ShardLedElsewhere when _replica is not null:
                 return true;
         }
 
+        _repair?.Observe(message);
+        if (message is RepairWork.Step or ShardInbound { Message: RepairRequest or RepairReply }) return true;
+
         var blocked = _proxy.Blocked;
         bool handled = blocked.Receive(message) || (_replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now));
         blocked.Settle();
         if (_replica?.Leaving is { } reopening) Reopen(reopening);
-        else if (_replica is not null) DueAt = Math.Min(_replica.DueAt, blocked.DueAt);
+        else if (_replica is not null) DueAt = _repair!.IsBusy ? 0 : Math.Min(_replica.DueAt, blocked.DueAt);
         else if (_phase == Phase.Vacant) DueAt = Math.Min(_proxy.DueAt(_clock.Now), blocked.DueAt);
         return handled;
     }
@@ -213,21 +222,39 @@ internal sealed class ShardHost
                 _proxy.Reject(from, request, hasFailed: _phase == Phase.Fenced);
                 break;
             case LeaderNotice { Resigned: false } when _phase == Phase.Vacant:
-                _journal.Info($"creating a replica on this node, as requested by leader {from}");
+                _journal.Info("creating a replica on this node, as requested by leader {Node}", from);
                 _cell.HasLocalReplica = true;
                 AwaitOpening(_local.FillAsync());
                 break;
-            case LeaderNotice { Resigned: false } when _phase == Phase.Lost:
+            case RollCallMessage { Kind: RollCallKind.Call } call when _phase is Phase.Vacant or Phase.Lost:
+                AnswerRollCall(from, call);
+                break;
+            case LeaderNotice { Resigned: false } or RollCallMessage { Kind: RollCallKind.GiveUp }
+                when _phase == Phase.Lost && _repair!.MayGiveUp(from, now):
                 _gaveUp = true;
                 _journal.Error(_loss, "its data is lost or damaged: this replica comes back empty and under a new incarnation, "
                     + "with a copy from the shard's leader");
                 Reopen(new Reopening.GiveUp(_journal));
                 break;
             case NotAMemberMessage removed when _phase == Phase.Lost && Math.Abs(_local.LoadState().Incarnation) <= removed.LastIncarnation:
-                _journal.Info($"the configuration at LSN {removed.ConfigurationLsn} removed this replica; deleting its remaining data");
+                _journal.Info("the configuration at LSN {ConfigurationLsn} removed this replica; deleting its remaining data",
+                    removed.ConfigurationLsn);
                 Reopen(new Reopening.Vacate(_journal));
                 break;
         }
+    }
+
+    private void AnswerRollCall(Guid caller, RollCallMessage call)
+    {
+        if (_placement.Roster is not { } cluster) return;
+        var saved = _local.Options.StateFile.Find(_local.Shard).GetValueOrDefault();
+        // A save that failed becomes durable with the next one. The replica is then vacant, as a restart would find.
+        bool hasGivenUp = saved.Incarnation < 0 && _loss is ShardFolderException { Problem: ShardFolderProblem.Missing };
+        var holding = _phase != Phase.Lost || hasGivenUp ? Holding.Nothing
+            : _placement.Nodes is [var only] && only == _services.NodeId ? Holding.LostOnlyFolder
+            : Holding.LostFolder;
+        var standing = new Standing(holding, saved.Term, saved.Incarnation);
+        _services.Peers.Send(caller, _local.Shard, new RollCallMessage(RollCallKind.Answer, call.Round, standing, [], cluster.All));
     }
 
     private void Reject(object request, IShardMailbox replyTo)
@@ -241,6 +268,8 @@ internal sealed class ShardHost
     private void ContinuePhase(long now)
     {
         if (_phase == Phase.Attaching) TryStartReplica();
+        else if (_phase == Phase.Lost && _repair!.DeservesOpening) Reopen(new Reopening.Mended());
+        else if (_phase == Phase.Lost && _repair!.FindsNoCause) Reopen(new Reopening.AsItIs());
         else if (_phase == Phase.Lost && now >= _nextAttemptAt) ReportLoss(now);
         else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) // Reopening.O1
             AwaitOpening(_local.ReopenAsync(_reopening!));
@@ -275,6 +304,7 @@ internal sealed class ShardHost
                 TryStartReplica();
                 break;
             case ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
+                or StorageFailedException { Failure: StorageFailure.Io, Operation: "read" }
                 or WalCorruptException or StateFileException when !_gaveUp:
                 AwaitLeader(error);
                 break;
@@ -303,10 +333,11 @@ internal sealed class ShardHost
         }
 
         (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
+        BeginRepair(loss: null);
         _replica = new ShardReplica(_services, _local, _proxy, Meta, _mailbox, _journal);
         var store = _local.Store;
         string records = store.FirstLsn > store.LastLsn ? "an empty log" : $"LSN {store.FirstLsn.Value} to {store.LastLsn.Value}";
-        _journal.Info($"open with {records}, committed {store.CommitLsn.Value}");
+        _journal.Info("open with {Records}, committed {CommitLsn}", records, store.CommitLsn.Value);
         _replica.Handle(_placement);
         _mailbox.Post(FlushMoved.Instance);
         _mailbox.Post(Wake.Instance);
@@ -315,15 +346,22 @@ internal sealed class ShardHost
 
     /// <summary>
     /// The unreadable log lists the current voters, so this replica may be the only copy. Neither its folder nor its incarnation changes
-    /// until a leader on another node proves that the shard still exists.
+    /// until a leader or a roll call proves that the shard still exists.
     /// </summary>
     private void AwaitLeader(Exception loss)
     {
         (_loss, _nextAttemptAt) = (loss, 0);
-        _journal.Error(loss, "has stopped: its data is missing or damaged. If another node leads the shard, this replica gets a new copy. "
-            + $"Otherwise stop the node and bring the folder back, or check it with {_local.Options.Command("verify")}");
+        BeginRepair(loss);
+        _journal.Error(loss, "has stopped: its data is missing or damaged. It is repaired or copied from the other replicas. "
+            + "If there are none, stop the node and bring the folder back, or check it with {Command}", _local.Options.Command("verify"));
         Enter(Phase.Lost, ShardState.Fenced);
     }
+
+    private void BeginRepair(Exception? loss) => _repair = new ReplicaRepair(_services, _local, _mailbox, _journal, Replicas, loss);
+
+    private IEnumerable<Guid> Replicas() =>
+        Core?.Configuration is { } members ? members.Voters.Concat(members.Learners).Select(member => member.Node)
+        : _placement.Nodes.Any() ? _placement.Nodes : _local.Initial.Voters.Select(voter => voter.Node);
 
     /// <summary>A leader contacts only its members. If it has removed this replica meanwhile, it says so in its reply.</summary>
     private void ReportLoss(long now)
@@ -343,7 +381,7 @@ internal sealed class ShardHost
         if (!hasFailed) return;
         if (_startedAt != 0 && _clock.Now - _startedAt > HealthyMicros) _reopenDelay = ReopenMicrosMin;
         _nextAttemptAt += _reopenDelay;
-        _journal.Info($"reopening in {_reopenDelay / 1_000_000} s");
+        _journal.Info("reopening in {Seconds} s", _reopenDelay / 1_000_000);
         _reopenDelay = Math.Min(2 * _reopenDelay, ReopenMicrosMax);
     }
 
@@ -357,7 +395,7 @@ internal sealed class ShardHost
 
         Failure = cause;
         _journal.Error(cause, "has failed: this replica is fenced until the node restarts. Other replicas serve the shard. "
-            + $"To check its files, stop the node and run {_local.Options.Command("verify")}");
+            + "To check its files, stop the node and run {Command}", _local.Options.Command("verify"));
         bool wasRunning = _replica is not null;
         if (wasRunning) _local.Suspect();
         CloseReplica();
@@ -373,6 +411,8 @@ internal sealed class ShardHost
 
     private void CloseReplica()
     {
+        _repair?.Close();
+        _repair = null;
         if (_replica is { } replica)
         {
             _replica = null;

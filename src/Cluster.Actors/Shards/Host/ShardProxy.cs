@@ -7,7 +7,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     private readonly ShardQueue? _queue = services.QueueOf(local.Shard);
 
     public ForwardSender Sender { get; } =
-        new(local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream());
+        new(local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time);
 
     public ForwardReceiver Receiver { get; } = new();
 

@@ -13,6 +13,9 @@ public sealed record ShardServices
 {
     public required Guid NodeId { get; init; }
 
+    /// <summary>Whether an actor that stops now gets a successor, in a new ActorSystem.</summary>
+    public Func<bool> HasSuccessor { get; init; } = static () => false;
+
     public required ShardSettings Settings { get; init; }
 
     public required IShardPeers Peers { get; init; }
@@ -44,8 +47,14 @@ public sealed record ShardServices
     /// <summary>Compares this node's clock with those of its peers. Null if there are no peers.</summary>
     public NodeClocks? Clocks { get; init; }
 
+    /// <summary>Whether the cluster's feature level allows pages. Thread-safe.</summary>
+    public Func<bool> AllowsPages { get; init; } = static () => true;
+
     /// <summary>Whether the cluster's feature level allows end buffers in lists and streams. Thread-safe.</summary>
     public Func<bool> AllowsEndBuffers { get; init; } = static () => true;
+
+    /// <summary>Whether every node can read the formats of feature level 7. Thread-safe.</summary>
+    internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 
     /// <summary>Seeds of election timeouts. Thread-safe.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));

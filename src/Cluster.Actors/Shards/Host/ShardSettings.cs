@@ -47,17 +47,23 @@ public sealed record ShardSettings
     /// <summary>The minimum write rate while a resync throttles writes.</summary>
     public long ThrottledWritersBytesPerSecond { get; init; } = 2L << 20;
 
-    /// <summary>Writes are throttled while the oldest uncommitted record is older than this. Zero disables that.</summary>
+    /// <summary>A leader admits only writes that it can commit well within this time. Zero disables that.</summary>
     public TimeSpan CommitLagMax { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The minimum write rate while a slow quorum throttles writes.</summary>
-    public long QuorumWritersBytesPerSecond { get; init; } = 64L << 10;
+    /// <summary>Fewer uncommitted bytes never hold a write.</summary>
+    internal long BacklogBytesMin { get; init; } = 256L << 10;
 
     /// <summary>The arguments of a batch of this size are sent ahead. Less fits into a few replies to a pull.</summary>
     internal int LargeBatchBytes { get; init; } = 1 << 20;
 
     /// <summary>A command that needs more steps of about 100 ns starts again on a worker, so that the actor stays responsive.</summary>
     internal long ActorStepsMax { get; init; } = 200_000;
+
+    /// <inheritdoc cref="Keyspace.StringPageBits"/>
+    internal int StringPageBits { get; init; } = StoredString.DefaultPageBits;
+
+    /// <inheritdoc cref="Keyspace.RemovedAtOnceMax"/>
+    internal int RemovedAtOnceMax { get; init; } = Trash.DefaultRemovedAtOnceMax;
 
     /// <summary>Interval of the node's one shard tick.</summary>
     public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(20);

@@ -1,11 +1,10 @@
-using Cluster.Actors.Dispatch;
 using Cluster.Storage.Log;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// One timer for all shards of a node. At each interval it ticks the shards that are due and have handled their last tick. While no shard
-/// is due, it skips intervals. It also watches the event loops, which saves an idle node a second timer.
+/// is due, it skips intervals.
 /// </summary>
 public sealed class ShardTicker : IDisposable
 {
@@ -63,7 +62,6 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
-        EventLoops.ReplaceStuck();
         bool isDiskFull = _space?.Shortage is not null;
         if (isDiskFull != _wasDiskFull)
         {
@@ -122,7 +120,7 @@ public sealed class ShardTicker : IDisposable
         }
 
         /// <summary>The shard has taken its tick; the next may come.</summary>
-        public void Taken() => Volatile.Write(ref _posted, 0);
+        public void Taken() => Interlocked.Exchange(ref _posted, 0);
 
         internal void TickIfDue(long now)
         {

@@ -9,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class AheadArguments
 {
-    private const long BytesMax = 160L << 20;
+    private static long BytesMax => MemoryBudget.Scale(160L << 20);
 
     /// <summary>Longer than a write may take. Older entries are dropped.</summary>
     private const long KeepMicros = 30_000_000;

@@ -26,9 +26,10 @@ internal sealed class LargeRecords(int largeBytes)
         public List<Guid> SentTo { get; } = [];
     }
 
-    /// <summary>The batch was evaluated from <paramref name="from"/> up to <paramref name="to"/>.</summary>
-    public void Note(CommandBatch batch, int from, int to)
+    /// <summary>The batch was evaluated from <paramref name="from"/> up to <paramref name="to"/>. True if it has such records.</summary>
+    public bool Note(CommandBatch batch, int from, int to)
     {
+        bool hasAny = false;
         for (int i = from; i < to; i++)
         {
             ref readonly var command = ref batch[i];
@@ -36,7 +37,10 @@ internal sealed class LargeRecords(int largeBytes)
             int time = (command.Flags & CommandFlags.Expires) != 0 ? sizeof(long) : 0;
             if (_entries.Count == CountMax) _entries.Dequeue();
             _entries.Enqueue(new Entry(new Lsn(command.AppendedLsn), batch.Stamp, command.ValueOffset + time, command.ValueLength - time));
+            hasAny = true;
         }
+
+        return hasAny;
     }
 
     /// <summary>What to send to the replica in place of the record; null: the record itself.</summary>

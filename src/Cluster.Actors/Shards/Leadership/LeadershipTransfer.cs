@@ -15,6 +15,9 @@ internal sealed class LeadershipTransfer(
     ReplicaContext context, ShardDirectory directory, ReplicaRegistry registry, ReplicaParking parking, BatchExecutor executor,
     ForwardReceiver forwarded)
 {
+    /// <summary>Outweighs any number of cut links.</summary>
+    private const int LeavingPenalty = 1 << 20;
+
     private readonly ReplicaCore _core = context.Core;
     private readonly List<(CommandBatch Batch, Guid Target)> _commands = [];
     private readonly List<IShardMailbox> _leavers = [];
@@ -28,7 +31,10 @@ internal sealed class LeadershipTransfer(
     /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
     public IReadOnlyDictionary<Guid, int> Penalties { get; set; } = Topology.LeaderPenalties.None;
 
-    public int PenaltyOf(Guid node) => Penalties.GetValueOrDefault(node);
+    /// <summary>The nodes that the topology marks as leaving.</summary>
+    public Guid[] Leaving { get; set; } = [];
+
+    public int PenaltyOf(Guid node) => Leaving.Contains(node) ? LeavingPenalty : Penalties.GetValueOrDefault(node);
 
     /// <summary>CLUSTER TRANSFER. The reply leaves when the next leader is known.</summary>
     public void Execute(CommandBatch batch, Guid target, long now)
@@ -54,7 +60,9 @@ internal sealed class LeadershipTransfer(
 
         if (PenaltyOf(target) > PenaltyOf(context.Self))
         {
-            batch.Reject("TRYAGAIN not every node can connect to that one: it has a cut link, or its certificate is not valid"u8);
+            batch.Reject(Leaving.Contains(target)
+                ? "TRYAGAIN that node is leaving the cluster"u8
+                : "TRYAGAIN not every node can connect to that one: it has a cut link, or its certificate is not valid"u8);
             return;
         }
 
@@ -130,7 +138,7 @@ internal sealed class LeadershipTransfer(
     public void Failed(Guid target)
     {
         context.Cell.Counters.TransferFailed();
-        context.Journal.Warning($"the leadership transfer to {target} failed; this node still leads");
+        context.Journal.Warning("the leadership transfer to {Node} failed; this node still leads", target);
         RejectCommands(ShardErrors.TransferFailed);
         context.Mailbox.Post(Wake.Instance);
     }

@@ -32,7 +32,8 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
             return;
         }
 
-        context.Journal.Info($"{(adds ? "adding" : "removing")} {node} on request, with the configuration at LSN {lsn.Value}");
+        context.Journal.Info("{Change} {Node} on request, with the configuration at LSN {Lsn}",
+            adds ? "adding" : "removing", node, lsn.Value);
         batch.CommandAt(0).AppendedLsn = lsn.Value;
         batch.SetOk(0);
         waiting.Add(batch, ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum));
@@ -51,7 +52,8 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
     public Reopening? VacateIfCurrent(NotAMemberMessage removed)
     {
         if (context.Leadership.IsLeading || Math.Abs(_core.Incarnation) > removed.LastIncarnation) return null;
-        context.Journal.Info($"the configuration at LSN {removed.ConfigurationLsn} removed this replica; deleting its data");
+        context.Journal.Info("the configuration at LSN {ConfigurationLsn} removed this replica; deleting its data",
+            removed.ConfigurationLsn);
         return new Reopening.Vacate(context.Journal);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
 using Cluster.Storage;
 
@@ -8,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Moves the shard towards its placement, one <see cref="PlacementStep"/> at a time, while this replica leads.
 /// The steps depend only on the newest configuration, so the next leader continues where this one stopped.
-/// It also moves leadership off a node that is leaving, has a full disk, or has a higher penalty than another voter.
+/// It also moves leadership off a node that is leaving, has a full or damaged disk, or has a higher penalty than another voter.
 /// </summary>
 internal sealed class PlacementDriver(
     ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, LeadershipThrottle throttle)
@@ -32,19 +33,24 @@ internal sealed class PlacementDriver(
     private long _restsUntil = long.MinValue / 2, _restMicros;
     private bool _holdsThrottle;
     private bool _skipsPreferred;
+    private bool _isStoredAlone;
 
     /// <summary>When <see cref="LeaveSurplus"/> last began a transfer under the current placement.</summary>
     private Term? _leftInTerm;
 
     public long DueAt { get; private set; } = long.MaxValue;
 
-    private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
+    private bool IsDamaged => context.Cell.Damage is { HoldsUpSlots: true, Ranges.Count: > 0 };
+
+    private bool IsUnfit => context.Cell.IsDiskFull || IsDamaged || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
 
     public void Changed(ShardPlacement placement, long now)
     {
-        if (!ReferenceEquals(transfer.Penalties, placement.Penalties))
-            (transfer.Penalties, DueAt, _restsUntil) = (placement.Penalties, now, long.MinValue / 2);
+        Guid[] leaving = [.. placement.Marks.Where(static mark => mark.Presence == NodePresence.Leaving).Select(static mark => mark.Node)];
+        if (!ReferenceEquals(transfer.Penalties, placement.Penalties) || !leaving.SequenceEqual(transfer.Leaving))
+            (transfer.Penalties, transfer.Leaving, DueAt, _restsUntil) = (placement.Penalties, leaving, now, long.MinValue / 2);
         if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
+        _isStoredAlone = placement.IsStoredAlone;
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
@@ -65,12 +71,13 @@ internal sealed class PlacementDriver(
         // A parked leader has no recent contact to choose by.
         var target = transfer.ChooseTarget(now, WouldKeep) ?? nodes.First(WouldKeep);
         if (transfer.Begin(target, TransferReason.Requested, now) == TransferVerdict.Started)
-            context.Journal.Info($"transferring leadership to {target}, because this node is no member of the Akka cluster");
+            context.Journal.Info("transferring leadership to {Node}, because this node is no member of the Akka cluster", target);
     }
 
     /// <summary>Returns true if the disk has become full or has room again.</summary>
     public bool WatchDisk(long now)
     {
+        if (IsDamaged) DueAt = Math.Min(DueAt, now + RetryMicros);
         bool isFull = context.Store.Log.Shortage is not null;
         if (isFull == context.Cell.IsDiskFull) return false;
         (context.Cell.IsDiskFull, DueAt) = (isFull, now);
@@ -103,12 +110,12 @@ internal sealed class PlacementDriver(
         switch (step.Kind)
         {
             case PlacementStepKind.Add:
-                if (_core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
-                    context.Journal.Info($"adding a replica on {step.Node} to follow the placement");
+                if (!_isStoredAlone && _core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
+                    context.Journal.Info("adding a replica on {Node} to follow the placement", step.Node);
                 break;
             case PlacementStepKind.Remove:
                 if (_core.Remove(step.Node, now) == MembershipVerdict.Started)
-                    context.Journal.Info($"removing the replica on {step.Node} to follow the placement");
+                    context.Journal.Info("removing the replica on {Node} to follow the placement", step.Node);
                 break;
             case PlacementStepKind.TransferLeadership:
                 LeaveSurplus(now);
@@ -168,14 +175,17 @@ internal sealed class PlacementDriver(
             return false;
         }
 
-        string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written" : "not every node can connect to this one";
+        string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written"
+            : IsDamaged ? "records that slots need are damaged here"
+            : transfer.Leaving.Contains(context.Self) ? "this node is leaving"
+            : "not every node can connect to this one";
         if (!TryTransfer(target, now))
         {
             DueAt = now + QuickRetryMicros;
             return true;
         }
 
-        context.Journal.Info($"transferring leadership to {target}, because {cause}");
+        context.Journal.Info("transferring leadership to {Node}, because {Cause}", target, cause);
         Rest(now);
         return true;
     }
@@ -220,7 +230,10 @@ internal sealed class PlacementDriver(
     private bool CanRelieve(Guid voter) =>
         voter != context.Self && !registry.IsDiskFull(voter) && (_nodes.IsEmpty || _nodes.Contains(voter));
 
-    private bool IsFitter(Guid voter) => CanRelieve(voter) && (context.Cell.IsDiskFull || HasLowerPenalty(voter));
+    private bool IsFitter(Guid voter) => CanRelieve(voter) && (context.Cell.IsDiskFull || HasLowerPenalty(voter) || IsPastDamage(voter));
+
+    private bool IsPastDamage(Guid voter) => IsDamaged && Enumerable.Range(0, _core.MemberCount).Select(_core.MemberAt)
+        .Any(member => member.Member.Node == voter && context.Cell.Damage.Ranges.All(range => member.Durable >= range.Extent.Last));
 
     private bool HasLowerPenalty(Guid voter) => transfer.PenaltyOf(voter) < transfer.PenaltyOf(context.Self);
 

@@ -5,7 +5,7 @@ public interface IShardPeers
 {
     /// <summary>
     /// Thread-safe and never blocks. Takes over the message and releases it once it is encoded or dropped. Messages to an unreachable node
-    /// are dropped, because the protocols tolerate loss and duplication. Records and commands of one shard arrive in order, possibly with
+    /// are dropped, because the protocols tolerate loss and duplication. The forwarded commands of a shard arrive in order, possibly with
     /// gaps. So do the small control messages, which may overtake them. Snapshot chunks have the lowest priority. The receiver gets a
     /// <see cref="ShardInbound"/>.
     /// </summary>

@@ -17,15 +17,14 @@ internal sealed class ColdReads(ReplicaContext context, WaitingBatches waiting)
     {
         var read = new BatchRead(context.Store, batch, values.ToArray(), dependency, term, context.Mailbox);
         batch.Progress.IsLate = true;
-        // Half of the timeout is left for the leadership round and the way back.
-        if (read.TryStart(context.Workers, context.Clock, scansEndAt: context.Clock.Now + context.WriteTimeoutMicros / 2)) _reads.Add(read);
-        else Reply(read);
+        Start(read);
     }
 
     public void Done(BatchRead read)
     {
         // An abandoned read no longer owns its batch.
-        if (!_reads.Remove(read)) return;
+        if (!_reads.Contains(read) || (read.Damage is { } damage && context.RepairWaits.TryAdd(damage, RetryOf(read)))) return;
+        _reads.Remove(read);
         if (read.Failure is { } failure) context.Journal.Error(failure, "reading values from disk has failed");
         read.Finish();
         Reply(read);
@@ -52,6 +51,18 @@ internal sealed class ColdReads(ReplicaContext context, WaitingBatches waiting)
 
         _reads.Clear();
     }
+
+    private void Start(BatchRead read)
+    {
+        // Half of the timeout is left for the leadership round and the way back.
+        if (read.TryStart(context.Workers, context.Clock, scansEndAt: context.Clock.Now + context.WriteTimeoutMicros / 2)) _reads.Add(read);
+        else Reply(read);
+    }
+
+    private Action RetryOf(BatchRead read) => () =>
+    {
+        if (_reads.Remove(read)) Start(read);
+    };
 
     private void Reply(BatchRead read)
     {

@@ -11,7 +11,6 @@ internal sealed class LocalReads(
     Resync resync, ReplicaParking parking)
 {
     private readonly Leadership _leadership = context.Leadership;
-    private readonly List<ColdValue> _cold = [];
 
     /// <summary>Commands evaluated since the replica started.</summary>
     public long Commands { get; private set; }
@@ -28,24 +27,25 @@ internal sealed class LocalReads(
         && (freshness.IsComplete || batch.IsAdministrative);
 
     /// <summary>Returns false if the batch needs the leader after all.</summary>
-    public bool TryRead(CommandBatch batch)
+    public bool TryRead(CommandBatch batch, ValueFetch? heads = null)
     {
         if (_leadership.IsFenced) batch.Reject(ShardErrors.Failed);
         else if (batch.IsAdministrative) Describe(batch, context.Clock.Now);
-        else if (batch.MaxStalenessMicros == 0 || IsFreshEnough(batch.MaxStalenessMicros, context.Clock.Now)) return TryEvaluate(batch);
+        else if (batch.MaxStalenessMicros == 0 || IsFreshEnough(batch.MaxStalenessMicros, context.Clock.Now))
+            return TryEvaluate(batch, heads);
         else RejectStale(batch, context.Clock.Now);
         return true;
     }
 
-    private bool TryEvaluate(CommandBatch batch)
+    private bool TryEvaluate(CommandBatch batch, ValueFetch? heads)
     {
         Interrupted = batch;
         Commands += batch.Count;
-        bool isServed = CommittedReader.TryEvaluate(context.Store, evaluator, batch, _cold, clock.ReadTime, clock.Hybrid);
+        bool isServed = CommittedReader.TryEvaluate(context.Store, evaluator, batch, clock.ReadTime, out var cold, heads);
         Interrupted = null;
-        evaluator.LogFault(context.Journal);
         if (!isServed) return false;
-        if (_cold.Count > 0) coldReads.Start(batch, _cold, ReplyDependency.None, Term.None);
+        context.Cell.Counters.Evaluated(batch, 0, batch.Count);
+        if (cold is not null) coldReads.Start(batch, cold, ReplyDependency.None, Term.None);
         else batch.Complete();
         return true;
     }

@@ -106,6 +106,7 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
             if (!_store.Find(marker).Found) _index = range.Count;
             while (_index < range.Count && HasRoom) DeleteIfStored(range.KeyAt(_index++));
             if (_index < range.Count) return;
+            if (_store.Find(marker).Found) context.Cell.Traffic.Swept++;
             DeleteIfStored(marker);
             _garbage.Dequeue();
             _index = 0;
@@ -146,11 +147,7 @@ internal sealed class MarkerRead(ShardStore store, List<ValueLocation> places, I
             {
                 if (store.ReadKey(place, key, out _) != ValueReadOutcome.Copied) continue;
                 if (store.ReadFromDisk(place, key, value) != ValueReadOutcome.Copied) continue;
-                var range = PageRange.Read(value);
-                // A point read has no checksum, and a wrong owner would delete live pages.
-                if (!key.SequenceEqual(PageKey.MarkerOf(range.Owner).Span))
-                    throw new IOException($"the garbage marker in {place} is damaged");
-                Ranges.Add(range);
+                Ranges.Add(PageRange.Read(value));
             }
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)

@@ -36,6 +36,7 @@ internal sealed class EffectExecutor(
         parts.Parking.Reconcile(now);
         do ExecuteAll(now);
         while (RequestReadRound());
+        parts.Throttle.Measure(now);
 
         // Before the replies, so that a client with a reply finds at least that state published.
         parts.Status.PublishPosition();
@@ -72,8 +73,8 @@ internal sealed class EffectExecutor(
         parts.Slots.EndLeadership();
         parts.Events.EndLeadership();
         parts.Waiters.EndLeadership();
-        context.Journal.Info(
-            $"no longer leads (term {_leadership.Term.Value}): {Leadership.Describe(loss)}; {parts.Waiting.Count} batches were waiting");
+        context.Journal.Info("no longer leads (term {Term}): {Cause}; {Batches} batches were waiting",
+            _leadership.Term.Value, Leadership.Describe(loss), parts.Waiting.Count);
         parts.Intake.EndLeadership();
     }
 
@@ -134,7 +135,8 @@ internal sealed class EffectExecutor(
             case EffectKind.TruncateAfter:
                 long records = _store.LastLsn - effect.Lsn;
                 context.Cell.Counters.Truncate(records);
-                context.Journal.Warning($"truncating the log after LSN {effect.Lsn.Value}: {records} records were never committed");
+                context.Journal.Warning("truncating the log after LSN {Lsn}: {Records} records were never committed",
+                    effect.Lsn.Value, records);
                 parts.Receiver.DropParts();
                 local.Truncate(effect.Lsn);
                 break;
@@ -145,18 +147,9 @@ internal sealed class EffectExecutor(
                 AppendConfiguration(effect.Term, effect.Configuration!, now);
                 break;
             case EffectKind.ConfigurationCommitted:
-                context.Journal.Info($"configuration of LSN {effect.Configuration!.Lsn.Value} is committed: "
-                    + $"{effect.Configuration.Voters.Length} voters, {effect.Configuration.Learners.Length} learners");
+                context.Journal.Info("configuration of LSN {Lsn} is committed: {Voters} voters, {Learners} learners",
+                    effect.Configuration!.Lsn.Value, effect.Configuration.Voters.Length, effect.Configuration.Learners.Length);
                 parts.Placement.Review(now);
-                break;
-            case EffectKind.MajorityDoubtful when local.Options.IsPlacedElsewhere && context.Core.Configuration.Majority == 1:
-                context.Journal.Error(null, "this replica may have lost the records that added other voters, so it waits for a leader. "
-                    + "Start the shard's other nodes. Read docs/operations/repair.md before you accept the loss: it would lead alone");
-                break;
-            case EffectKind.MajorityDoubtful:
-                context.Journal.Error(null, "a majority of this shard's voters may have lost acknowledged records (weak fsync and a "
-                    + "reboot), so it stays read-only. Stop each voter and run `cluster verify` to find the longest log. "
-                    + $"Then run {local.Options.Command("repair --accept-loss")} on that node");
                 break;
             case EffectKind.TransferFailed:
                 parts.Placement.TransferFailed(now);
@@ -204,6 +197,7 @@ internal sealed class EffectExecutor(
         parts.Events.CommitAdvanced(commit);
         parts.Waiting.CommitAdvanced(commit);
         parts.Executor.CommitAdvanced();
+        if (parts.Executor.HasHeld) context.Mailbox.Post(Wake.Instance);
         meta?.CommitAdvanced(commit);
         parts.Bookmarks.Settle(now);
         parts.Slots.CommitAdvanced();
@@ -218,6 +212,7 @@ internal sealed class EffectExecutor(
         if (!leads || term != _leadership.Term) EndLeadership(effect.Loss, now);
         if (leader is not null && leader != cell.Leadership.Leader) cell.Counters.LeaderChanged();
         cell.Leadership = new ShardLeadership(term.Value, leader);
+        if (leader is not null) local.AcceptsLoss = false;
         parts.Parking.NoteActivity(now);
         parts.Resync.RoleChanged(leads, now);
         if (leads)
@@ -240,7 +235,7 @@ internal sealed class EffectExecutor(
 
     private void BeginLeadership(Term term, long now)
     {
-        context.Journal.Info($"leads in term {term.Value} from LSN {_store.LastLsn.Value} on");
+        context.Journal.Info("leads in term {Term} from LSN {LastLsn} on", term.Value, _store.LastLsn.Value);
         context.Cell.Counters.Elected();
         _leadership.Begin(term, now);
         parts.Registry.BeginLeading();
@@ -251,6 +246,7 @@ internal sealed class EffectExecutor(
         parts.Waiters.BeginLeading();
         parts.Sweep.Begin();
         parts.Pages.Begin();
+        parts.Evictor.Begin();
         proxy.Receiver.BeginLeading(term.Value);
         meta?.BeginLeading(term);
         proxy.Sender.SelfLeads(term.Value, now);

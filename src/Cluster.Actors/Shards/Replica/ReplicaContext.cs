@@ -29,7 +29,9 @@ internal sealed class ReplicaContext(
 
     public MonotonicClock Clock { get; } = new(services.Time);
 
-    public IShardMailbox Mailbox => mailbox;
+    public IShardMailbox Mailbox { get; } = mailbox;
+
+    public RepairWaits RepairWaits { get; } = new(mailbox, services.Settings.QueueBatchesMax);
 
     public IShardJournal Journal => journal;
 

@@ -11,21 +11,30 @@ internal sealed class ReplicaParts
         Action<long> executeEffects)
     {
         var (shard, store, options, mailbox, journal) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Journal);
-        Events = new ShardEvents(shard, services.Router.Broker);
-        var evaluator = new CommandEvaluator(store, services.Hybrid, services.Settings.CommitPolicy)
+        Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
+        Throttle = new WriteThrottle(context, options.WalKeepBytes);
+        var gate = new DataGate(store, shard, services.Directory.Shares);
+        var evaluator = new CommandEvaluator(
+            store, services.Hybrid, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
         {
-            Limiter = new ReplyLimiter(store, services.ReplyMemory),
+            Journal = journal,
             Events = Events,
+            MayWrite = Throttle.MayWrite,
+            BurstBytes = services.Settings.BacklogBytesMin,
             Shards = services.Router.Shards,
             StepsMax = services.Settings.ActorStepsMax,
+            AllowsPages = services.AllowsPages,
             AllowsEndBuffers = services.AllowsEndBuffers,
         };
+        (evaluator.Keyspace.AllowsLevel7, evaluator.Keyspace.StringPageBits) = (services.AllowsLevel7, services.Settings.StringPageBits);
+        evaluator.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
+        evaluator.Keyspace.PagesStrings = () => services.AllowsLevel7() && !PagedStrings.HasFeed(store);
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
         Waiting = new WaitingBatches(shard, services.Settings);
         Bookmarks = new Bookmarks(shard, store);
-        Readers = new RecordReaders(shard, store, services.Workers);
+        Readers = new RecordReaders(context);
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
         Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
         Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
@@ -35,6 +44,7 @@ internal sealed class ReplicaParts
         Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));
         Receiver = new RecordReceiver(context, Freshness, Resync);
         Divergence = new Divergence(context, local);
+        RollCall = new RollCall(context, local, services.FirstForwardStream());
         LargeValues = new LargeValueReceiver(context);
         // For a slot, 0 would mean no limit. The log is released in whole segments anyway.
         long slotBytes = options.WalKeepBytes > 0 ? options.WalKeepBytes : options.SegmentBytes;
@@ -43,11 +53,12 @@ internal sealed class ReplicaParts
 
         Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, Events, services.Workers, mailbox);
         Pages = new PageSweep(context, evaluator.RecentReplies);
+        Fields = new FieldSweep(store, services.Hybrid, services.QueueOf(shard));
+        Evictor = new Evictor(context, services.Directory, evaluator.Watched, Events, Throttle);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(store, services.Hybrid, services.Settings);
 
-        Throttle = new WriteThrottle(context, options.WalKeepBytes);
         Meter = new ResyncMeter(context, Source, Throttle, services.Transfers.Throttle);
         Policies = new PolicyCheck(context);
         ColdReads = new ColdReads(context, Waiting);
@@ -87,6 +98,8 @@ internal sealed class ReplicaParts
 
     public Divergence Divergence { get; }
 
+    public RollCall RollCall { get; }
+
     public LargeValueReceiver LargeValues { get; }
 
     public ReplicaSlots Slots { get; }
@@ -96,6 +109,10 @@ internal sealed class ReplicaParts
     public ExpirySweep Sweep { get; }
 
     public PageSweep Pages { get; }
+
+    public FieldSweep Fields { get; }
+
+    public Evictor Evictor { get; }
 
     public ExpiryRepair Repair { get; }
 

@@ -68,7 +68,8 @@ internal sealed class ShardReplica
             if (parts.Intake.HasWaiting || parts.Executor.HasHeld || parts.Transfer.HasWaiting || parts.Bookmarks.HasWaiting)
                 due = Math.Min(due, _context.Clock.Now + ShardTicker.PollMicros);
             if (_leadership.CanAppend) due = Math.Min(due, Math.Min(parts.TimeRecords.DueAt, parts.Clock.DueAt));
-            if (MaySweep) due = Math.Min(due, Math.Min(parts.Sweep.DueAt, parts.Pages.DueAt));
+            if (MaySweep) due = Min(due, parts.Sweep.DueAt, parts.Pages.DueAt, parts.Fields.DueAt);
+            if (MaySweep) due = Math.Min(due, parts.Evictor.DueAt);
             if (_leadership.IsLeading) due = Math.Min(due, parts.Placement.DueAt);
             return Core.Parked ? due : Math.Min(due, parts.Status.DueAt);
         }
@@ -84,6 +85,7 @@ internal sealed class ShardReplica
     public bool Handle(object message)
     {
         long now = _context.Clock.Now;
+        _context.Store.Directory.Access.AdvanceTo(now);
         switch (message)
         {
             case ShardInbound { Message: ForwardRequest request } forwarded:
@@ -102,6 +104,7 @@ internal sealed class ShardReplica
         bool handled = Route(message, now);
         _effects.Announce(now);
         _effects.Settle(now);
+        if (MaySweep) _parts.Evictor.Review(now);
         if (_parts.Executor.IsTurnSpent) PostEndBurst();
         if (message is ShardInbound) _parts.Receiver.EndAnswer(now);
         else if (message is ShardTick && _parts.Parking.LeaderMayPark(now) && IsIdle) Park(now);
@@ -123,6 +126,7 @@ internal sealed class ShardReplica
         _parts.Intake.Close();
         if (interrupted is not null) WaitingBatches.Fail(interrupted, _context.Shard, _leadership.Term, ShardErrors.Failed);
         _parts.ColdReads.Close();
+        _parts.Intake.HeldReads.Close();
         _parts.Transfer.Close();
         _parts.Bookmarks.RejectAll(ShardErrors.Stopping);
         _parts.Readers.Close();
@@ -147,7 +151,8 @@ internal sealed class ShardReplica
     private void UnparkFor(object message, long now)
     {
         bool isWork = message is ShardInbound { Message: not ReplicaStatusMessage } or PeerUp or PeerBroken { Closed: true } or ShardDoubted
-            or SnapshotReady or SnapshotFetched or Resign or ShardRequest { Message: ProposeTopology or ConfirmMetaLeadership };
+            or SnapshotReady or SnapshotFetched or Resign
+            or ShardRequest { Message: ProposeTopology or ConfirmMetaLeadership or InvalidateSlot };
         if (isWork) _parts.Parking.Unpark(now, byLeader: message is ShardInbound { Message: PullAnswerMessage or LeaderNotice });
     }
 
@@ -171,6 +176,9 @@ internal sealed class ShardReplica
                 bool wasSpent = _parts.Executor.IsTurnSpent;
                 _parts.Executor.BeginTurn();
                 if (wasSpent) _parts.Intake.Drain(now);
+                break;
+            case Evictor evictor:
+                if (evictor == _parts.Evictor) evictor.Run(MaySweep);
                 break;
             case ShardTick:
                 Tick(now);
@@ -224,18 +232,29 @@ internal sealed class ShardReplica
                 _proxy.Sender.TransferBegan(order.Term.Value);
                 Core.Receive(from, order, now);
                 break;
+            case RollCallMessage roll:
+                _parts.RollCall.Receive(from, roll, now);
+                break;
             case NotAMemberMessage removed:
                 _leaving ??= _parts.Membership.VacateIfCurrent(removed);
                 break;
             case ReplicaStatusMessage status:
                 _parts.Registry.Receive(from, status, now);
                 _parts.Membership.RemindOfLeader(from, status, now);
+                // No tick would show it. Silence while parked means nothing, so the view keeps its time.
+                if (Core.Parked) _parts.Registry.PublishLocally(_context.Cell, Core, _parts.Registry.PublishedAt);
                 break;
             case ArgumentsAhead ahead:
                 _parts.LargeValues.Receive(from, ahead, now);
                 break;
             case ArgumentsHeld held:
                 _parts.Intake.Receive(from, held, now);
+                break;
+            case ReleaseWanted release:
+                _parts.TimeRecords.IsWanted |= _leadership.CanAppend && _parts.Slots.Hasten(release.Through, now);
+                break;
+            case RecordWanted:
+                _parts.TimeRecords.IsWanted = _leadership.CanAppend;
                 break;
             case SnapshotRequest request:
                 _parts.Source.Receive(from, request, Core, now);
@@ -274,16 +293,20 @@ internal sealed class ShardReplica
                 _parts.ColdReads.Done(read);
                 break;
             case ValueFetch fetch:
-                _parts.Executor.ValuesFetched(fetch);
+                if (!_parts.Intake.HeldReads.TryFinish(fetch)) _parts.Executor.ValuesFetched(fetch);
                 break;
             case LogRead read:
                 _parts.Sender.ReadDone(read, now);
+                break;
+            case DamageChanged:
+                _context.RepairWaits.Resume();
                 break;
             case StoreWork:
                 _parts.Retention.ReclaimMemory();
                 break;
             case ExpiryRead read:
                 _parts.Sweep.ReadDone(read, _leadership.Term, MaySweep);
+                _parts.Evictor.ReadDone(read, MaySweep);
                 break;
             case MarkerRead read:
                 _parts.Pages.ReadDone(read, now);
@@ -306,7 +329,7 @@ internal sealed class ShardReplica
                 Fail(failed.Cause, $"writing the log has failed at LSN {_context.Store.FlushedLsn.Value}", now);
                 break;
             case FlushStalled { Cause: { } cause }:
-                _context.Journal.Warning($"writing is paused: {cause.Message}. Writes are rejected until it resumes automatically");
+                _context.Journal.Warning("writing is paused: {Cause}. Writes are rejected until it resumes automatically", cause.Message);
                 break;
             case FlushStalled:
                 _context.Journal.Info("writing has resumed");
@@ -354,7 +377,8 @@ internal sealed class ShardReplica
             case ShardDoubted:
                 break; // Unparking is all that it asks for.
             case ShardPlacement placement:
-                _parts.Policies.RegionsChanged(placement.Regions);
+                _parts.RollCall.Nodes = placement.Roster;
+                _parts.Policies.Changed(placement);
                 _parts.Placement.Changed(placement, now);
                 break;
             case SnapshotWanted wanted:
@@ -386,7 +410,9 @@ internal sealed class ShardReplica
 
         if (parts.Clock.Judge(Core, now) is { } isWrong && parts.Status.SetClockWrong(isWrong)) BroadcastHealth(now);
         Core.Tick(now);
+        parts.RollCall.Tick(now);
 
+        if (MaySweep) parts.Fields.Run(now);
         if (MaySweep) parts.Sweep.Run(_leadership.Term, now);
         if (MaySweep) parts.Pages.Run(_leadership.Term, now);
         parts.Executor.Tick(now);
@@ -403,6 +429,7 @@ internal sealed class ShardReplica
         if (!Core.Parked)
         {
             parts.Status.Tick(parts.Waiting.Count, now);
+            parts.Policies.ReviewAbsent();
             parts.Slots.Tick(now);
             _effects.AnnounceHousekeeping(now);
             parts.Retention.Tick(now);
@@ -430,6 +457,7 @@ internal sealed class ShardReplica
     private void Park(long now)
     {
         _parts.Retention.Release(now);
+        _parts.Slots.Publish();
         _parts.Status.Broadcast(now, final: true);
         if (!_parts.Parking.TryPark(now)) return;
         _parts.Sender.DropParts();
@@ -449,7 +477,7 @@ internal sealed class ShardReplica
 
     private void Fail(Exception cause, string what, long now)
     {
-        _context.Journal.Error(cause, $"{what}; this replica stops and will be reopened");
+        _context.Journal.Error(cause, "{Cause}; this replica stops and will be reopened", what);
         _leadership.Fence();
         _leaving ??= new Reopening.AsItIs();
         _parts.Parking.Unpark(now);

@@ -17,8 +17,8 @@ internal sealed class Divergence(ReplicaContext context, LocalShard local)
     {
         if (local.Divergence is not { } mark) return;
         Fence();
-        context.Journal.Error(
-            null, $"this replica differs from the log of {mark.Leader} at LSN {mark.Lsn.Value} and stays fenced. {Advice}");
+        context.Journal.Error(null, "this replica differs from the log of {Leader} at LSN {Lsn} and stays fenced. {Advice}",
+            mark.Leader, mark.Lsn.Value, Advice);
     }
 
     public void Found(in Effect effect)
@@ -27,7 +27,7 @@ internal sealed class Divergence(ReplicaContext context, LocalShard local)
         string what = effect.OwnDigest != effect.LeaderDigest
             ? $"the digest at LSN {effect.Lsn.Value} is {effect.OwnDigest:x16}, the leader's is {effect.LeaderDigest:x16}"
             : $"the leader asks to truncate after LSN {effect.Lsn.Value}, but LSN {context.Store.CommitLsn.Value} is committed here";
-        context.Journal.Error(null, $"{what}: this replica is fenced, even after a restart. {Advice}");
+        context.Journal.Error(null, "{Cause}: this replica is fenced, even after a restart. {Advice}", what, Advice);
         local.MarkDiverged(new DivergenceMark(effect.Lsn, effect.OwnDigest, effect.LeaderDigest, effect.Leader ?? Guid.Empty));
     }
 

@@ -47,7 +47,7 @@ internal sealed class RecordReceiver(ReplicaContext context, Freshness freshness
         if (damage is not null)
         {
             context.Cell.Counters.ApplyError();
-            context.Journal.Error(null, $"records after LSN {answer.After.Value} were rejected: {damage}");
+            context.Journal.Error(null, "records after LSN {Lsn} were rejected: {Cause}", answer.After.Value, damage);
         }
 
         _core.RecordsRefused(now, _parts is not null);

@@ -46,7 +46,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
     public void ReadDone(LogRead read, long now)
     {
         if (read.Failure is { } failure)
-            context.Journal.Error(failure, $"reading the log after LSN {read.Answer.After.Value} for a replica has failed");
+            context.Journal.Error(failure, "reading the log after LSN {Lsn} for a replica has failed", read.Answer.After.Value);
         else if (read.Outcome == LogReadOutcome.Records) SendRecords(read.To, read.Answer, read.Slice!, read.MaxBytes, now);
         else if (read.Outcome == LogReadOutcome.Released) _core.Released(_store.FirstLsn);
     }

@@ -8,7 +8,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Shards;
 
-/// <summary>Serves requests about replication slots, and appends what the <see cref="SlotKeeper"/> decides.</summary>
+/// <summary>Serves slot requests and the slot manager's orders, and appends what the <see cref="SlotKeeper"/> decides.</summary>
 /// <remarks>
 /// Invariant: a creation, a drop or a recorded advance succeeds only when its record is committed in the term that appended it.
 /// If that leadership ends first, the outcome is reported as unknown. Repeating the request is safe.
@@ -26,7 +26,6 @@ internal sealed class ReplicaSlots(
     private readonly StoreSlotLog _log = new(context.Store);
     private readonly SlotKeeper _keeper = new();
     private readonly List<SlotOperation> _operations = [];
-    private readonly List<SlotStatus> _alarms = [];
     private readonly Queue<(Lsn Lsn, IShardMailbox ReplyTo, SlotAnswer Answer)> _replies = new();
     private long _tickedAt;
     private ReplicationSlotTable? _published;
@@ -40,7 +39,8 @@ internal sealed class ReplicaSlots(
     {
         if (request is ListSlots)
         {
-            replyTo.Post(new SlotList(context.Shard, _leadership.IsLeading, Standings(), request.Tag));
+            Publish();
+            replyTo.Post(new SlotList(context.Shard, _leadership.IsLeading, context.Cell.Slots.Slots, request.Tag));
             return;
         }
 
@@ -89,7 +89,7 @@ internal sealed class ReplicaSlots(
         waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));
     }
 
-    /// <summary>Once per second a leader records progress and invalidates slots that hold too much.</summary>
+    /// <summary>Once per second a leader records progress, and every replica reports its slots.</summary>
     public void Tick(long now)
     {
         if (now - _tickedAt < IntervalMicros) return;
@@ -103,6 +103,35 @@ internal sealed class ReplicaSlots(
     {
         if (_published != Table.Committed) Publish();
         while (_replies.TryPeek(out var reply) && reply.Lsn <= _store.CommitLsn) _replies.Dequeue().ReplyTo.Post(reply.Answer);
+    }
+
+    /// <summary>A leader includes progress that it has not recorded yet.</summary>
+    public void Publish()
+    {
+        _published = Table.Committed;
+        var (ofNode, policy) = (policies.Current, policies.For(keepBytes));
+        var standings = new List<SlotStatus>();
+        foreach (var slot in _published.Slots)
+        {
+            standings.Add(_leadership.IsLeading
+                ? _keeper.Measure(slot, _log, policy, context.Clock.Now)
+                : SlotStatus.Of(slot, _log, policy, context.Stamp()));
+        }
+
+        context.Cell.Slots = new SlotReport(_leadership.IsLeading, standings) { Term = _leadership.Term, Policy = ofNode };
+    }
+
+    /// <summary>
+    /// Helps the slots past that LSN, although this replica's segments end elsewhere. The archive's slot moves only by whole segments.
+    /// Returns true if a record must follow, to seal one.
+    /// </summary>
+    public bool Hasten(Lsn through, long now)
+    {
+        _keeper.Awaited = Lsn.Max(_keeper.Awaited, through);
+        parking.Unpark(now);
+        if (_store.Log.SealedThrough >= through || through > _store.CommitLsn) return false;
+        _store.Log.EndSegment();
+        return true;
     }
 
     public void BeginLeading(long now) => _keeper.BeginLeading(now);
@@ -119,6 +148,7 @@ internal sealed class ReplicaSlots(
         CreateSlot create => Create(create),
         AdvanceSlot advance => Advance(advance, now),
         DropSlot drop => Drop(drop),
+        InvalidateSlot order => Invalidate(order, now),
         _ => throw new InvariantViolatedException($"slot request {request.GetType().Name} has no handler"),
     };
 
@@ -137,7 +167,8 @@ internal sealed class ReplicaSlots(
             return new(SlotVerdict.TooManySlots);
         var lsn = Append([SlotOperation.Create(request.Name, request.Kind, request.Restart, request.Limits)]);
         var slot = Table.Newest.Find(request.Name)!;
-        context.Journal.Info($"replication slot {request.Name} created at LSN {lsn.Value}; it holds the log from LSN {slot.Restart.Value}");
+        context.Journal.Info("replication slot {Slot} created at LSN {Lsn}; it holds the log from LSN {RestartLsn}",
+            request.Name, lsn.Value, slot.Restart.Value);
         return new(SlotVerdict.Done, slot, lsn);
     }
 
@@ -163,8 +194,27 @@ internal sealed class ReplicaSlots(
             return new(SlotVerdict.Done, null, _store.AppendTime(_leadership.Term, context.Stamp()));
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         var lsn = Append([SlotOperation.Drop(slot)]);
-        context.Journal.Info($"replication slot {request.Name} dropped on request at LSN {lsn.Value}");
+        context.Journal.Info("replication slot {Slot} dropped on request at LSN {Lsn}", request.Name, lsn.Value);
         return new(SlotVerdict.Done, null, lsn);
+    }
+
+    /// <summary>An order may be of any age, so the slot is measured again.</summary>
+    private Outcome Invalidate(InvalidateSlot order, long now)
+    {
+        var slot = Table.Newest.Find(order.Seen.Slot.Name);
+        if (order.Term != _leadership.Term || slot is null || slot.Created != order.Seen.Slot.Created) return new(SlotVerdict.Outdated);
+        NoteMembers(context.Core, now);
+        var reason = _keeper.Measure(slot, _log, policies.For(keepBytes), now).Passed;
+        if (reason == SlotInvalidation.None)
+        {
+            Publish();
+            return new(SlotVerdict.Outdated);
+        }
+
+        var lsn = Append([SlotOperation.Invalidate(slot, reason)]);
+        context.Journal.Info("replication slot {Slot} gives up its log at LSN {Lsn}: {Cause}",
+            slot.Name, lsn.Value, SlotAlarm.Reason(reason));
+        return new(SlotVerdict.Done, Table.Newest.Find(slot.Name), lsn);
     }
 
     private Outcome RecordProgress(ReplicationSlot slot)
@@ -175,32 +225,14 @@ internal sealed class ReplicaSlots(
 
     private Lsn Append(ReadOnlySpan<SlotOperation> operations) => _store.AppendSlots(_leadership.Term, context.Stamp(), operations);
 
-    private void Publish()
-    {
-        _published = Table.Committed;
-        context.Cell.Slots = new SlotReport(_leadership.IsLeading, Standings());
-    }
-
-    /// <summary>A leader includes progress that it has not recorded yet.</summary>
-    private List<SlotStatus> Standings()
-    {
-        var standings = new List<SlotStatus>();
-        var policy = policies.For(keepBytes);
-        foreach (var slot in Table.Committed.Slots)
-            standings.Add(SlotStatus.Of(_leadership.IsLeading ? _keeper.Newest(slot) : slot, _log, policy, context.Stamp()));
-        return standings;
-    }
-
     private void Decide(long now)
     {
         NoteMembers(context.Core, now);
         // An uncommitted configuration may be truncated, so it creates and drops no slots.
         var members = context.Core.Configuration.Lsn <= _store.CommitLsn ? context.Core.Configuration : null;
-        _keeper.Decide(Table.Newest, members, _log, policies.For(keepBytes), now, context.Stamp(), _operations, _alarms);
-        foreach (var standing in _alarms) context.Journal.Warning(SlotAlarm.Describe(standing, context.Shard));
+        _keeper.Decide(Table.Newest, members, _log, policies.For(keepBytes), now, _operations);
         if (_operations.Count > 0) Append(CollectionsMarshal.AsSpan(_operations));
         _operations.Clear();
-        _alarms.Clear();
     }
 
     private void NoteMembers(ReplicaCore core, long now)

@@ -28,6 +28,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>Waiting clients that an actor has left to its successor.</summary>
+    internal ConcurrentQueue<BlockedCall> Inherited { get; } = new();
+
     internal bool HasInterrupted => Volatile.Read(ref _interruptedCount) > 0;
 
     /// <summary>
@@ -69,17 +72,6 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     /// <summary>The consumer is gone; puts are rejected until the next one attaches. What is queued stays for it.</summary>
     public void Detach(Action wake) => Interlocked.CompareExchange(ref _wake, null, wake);
-
-    /// <summary>For the actor: the first batches, which stay queued. While it is attached, no other thread takes them.</summary>
-    internal int Peek(Span<CommandBatch?> first)
-    {
-        lock (_gate)
-        {
-            int count = IsServed ? Math.Min(first.Length, _count) : 0;
-            for (int i = 0; i < count; i++) first[i] = _batches[i];
-            return count;
-        }
-    }
 
     /// <summary>Thread-safe. Each call comes at most once, so the connections bound this queue.</summary>
     internal void Interrupt(BlockedCall call)

@@ -14,8 +14,8 @@ internal sealed class LongReplies
     /// <summary>Far more records than a new leader has before the retries arrive.</summary>
     public const int Slots = 1 << 16;
 
-    /// <summary>Longer replies are not kept.</summary>
-    public const int BytesMax = 4 << 20;
+    /// <summary>What a page holds. Longer replies are not kept.</summary>
+    public const int BytesMax = KeyOperationFormat.ValueBytesMax - sizeof(long);
 
     private BitArray? _current, _previous;
 

@@ -83,7 +83,9 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         (IsCaughtUp, _cause) = (false, effect.Cause);
         if (!NeedsSnapshot)
         {
-            if (isNew) context.Journal.Info($"the leader does not list incarnation {_core.Incarnation}; waiting to be added or removed");
+            if (isNew)
+                context.Journal.Info("the leader does not list incarnation {Incarnation}; waiting to be added or removed",
+                    _core.Incarnation);
             return;
         }
 
@@ -94,9 +96,9 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (isNew)
         {
             _cell.Resyncs.Needed(empty: _store.LastLsn.IsNone, numbers);
-            string text = $"cannot catch up from the leader's log: {numbers}; local reads are stale until the resync ends";
-            if (_store.LastLsn.IsNone) context.Journal.Info(text); // as expected of a new replica
-            else context.Journal.Error(null, text);
+            const string Text = "cannot catch up from the leader's log: {Positions}; local reads are stale until the resync ends";
+            if (_store.LastLsn.IsNone) context.Journal.Info(Text, numbers); // as expected of a new replica
+            else context.Journal.Error(null, Text, numbers);
         }
 
         if (effect.Leader is { } source) fetch.Begin(source, numbers, NewerThan, now);
@@ -108,7 +110,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (answer.Outcome != PullOutcome.Records || context.Leadership.IsFenced) return;
         if (fetch.IsActive && _core.Resync == ResyncState.None)
         {
-            context.Journal.Info($"catching up from the log of {_core.Leader}; the snapshot is no longer needed");
+            context.Journal.Info("catching up from the log of {Leader}; the snapshot is no longer needed", _core.Leader);
             Abandon();
         }
 
@@ -130,7 +132,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (fetched.Fetch != fetch || !fetch.IsActive) return;
         Offer(fetched, now);
         if (_offered is not null)
-            context.Journal.Info($"the snapshot that ends with LSN {fetched.Manifest.Last.Value} cannot be installed yet");
+            context.Journal.Info("the snapshot that ends with LSN {Lsn} cannot be installed yet", fetched.Manifest.Last.Value);
     }
 
     /// <summary>The core has stopped voting and acknowledging. A new core starts on the installed data.</summary>
@@ -164,7 +166,8 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         _cell.Resyncs.CaughtUpFromLog();
         long records = _store.LastLsn - from;
         if (records <= 0) return;
-        context.Journal.Info($"caught up from the log of {_core.Leader}: {records} records after LSN {from.Value} in {micros / 1000} ms");
+        context.Journal.Info("caught up from the log of {Leader}: {Records} records after LSN {Lsn} in {Millis} ms",
+            _core.Leader, records, from.Value, micros / 1000);
     }
 
     private void Offer(SnapshotFetched fetched, long now)
@@ -177,15 +180,16 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         switch (_core.SnapshotReceived(new(manifest.Last, terms, configuration), now))
         {
             case SnapshotVerdict.Installs:
-                context.Journal.Info($"installs the snapshot that ends with LSN {manifest.Last.Value}, {manifest.FileBytes} bytes, "
-                    + $"received in {(fetched.ReceivedAt - fetch.Report!.SinceMicros) / 1000} ms, "
-                    + $"verified in {(now - fetched.ReceivedAt) / 1000} ms; this replica ended at LSN {_store.LastLsn.Value}");
+                context.Journal.Info("installs the snapshot that ends with LSN {Lsn}, {FileBytes} bytes, received in {ReceiveMillis} ms, "
+                    + "verified in {VerifyMillis} ms; this replica ended at LSN {LastLsn}",
+                    manifest.Last.Value, manifest.FileBytes, (fetched.ReceivedAt - fetch.Report!.SinceMicros) / 1000,
+                    (now - fetched.ReceivedAt) / 1000, _store.LastLsn.Value);
                 _accepted = fetched;
                 break;
             case SnapshotVerdict.Stale or SnapshotVerdict.NotNeeded:
                 _declined = Lsn.Max(_declined, manifest.Last);
-                context.Journal.Info($"the snapshot that ends with LSN {manifest.Last.Value} is no longer needed: "
-                    + $"LSN {_store.CommitLsn.Value} is committed here, and the log ends at {_store.LastLsn.Value}");
+                context.Journal.Info("the snapshot that ends with LSN {Lsn} is no longer needed: LSN {CommitLsn} is committed here, "
+                    + "and the log ends at {LastLsn}", manifest.Last.Value, _store.CommitLsn.Value, _store.LastLsn.Value);
                 Abandon();
                 break;
             default:

@@ -395,7 +395,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
         catch (Exception e) when (e is StorageException or IOException)
         {
-            journal.Warning($"a partial snapshot will resume from its last sync: {e.Message}");
+            journal.Warning("a partial snapshot will resume from its last sync: {Cause}", e.Message);
         }
 
         _receiver?.Dispose();
@@ -417,7 +417,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         }
         catch (Exception e) when (e is StorageException or IOException)
         {
-            journal.Warning($"a partial snapshot could not be deleted: {e.Message}");
+            journal.Warning("a partial snapshot could not be deleted: {Cause}", e.Message);
         }
     }
 

@@ -90,7 +90,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
 
         if (ready.Failure is { } failure)
         {
-            journal.Error(failure, $"a snapshot for {session.To} could not be started");
+            journal.Error(failure, "a snapshot for {Node} could not be started", session.To);
             services.Peers.Send(session.To, shard, new SnapshotAnswer(ready.Stream, SnapshotOutcome.Failed));
             End(session, core);
         }
@@ -102,8 +102,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
         else
         {
-            journal.Info($"sends {session.To} a snapshot that ends with LSN {lease.Manifest.Last.Value}: "
-                + $"{lease.Manifest.Files.Count} files, {lease.Bytes} bytes; the log is kept from there on, up to {keepBytes} bytes");
+            journal.Info("sends {Node} a snapshot that ends with LSN {Lsn}: {Files} files, {Bytes} bytes; the log is kept from there on, "
+                + "up to {KeepBytes} bytes", session.To, lease.Manifest.Last.Value, lease.Manifest.Files.Count, lease.Bytes, keepBytes);
             core.SnapshotBegan(session.To, lease.Manifest.Last);
             session.HeardAt = now;
             session.Open(lease);
@@ -113,7 +113,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
     public void Failed(SnapshotFailed failed, ReplicaCore core)
     {
         if (!_sessions.Contains(failed.Session)) return;
-        journal.Error(failed.Cause, $"the snapshot for {failed.Session.To} cannot be read");
+        journal.Error(failed.Cause, "the snapshot for {Node} cannot be read", failed.Session.To);
         End(failed.Session, core);
     }
 
@@ -121,8 +121,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
     public void Acknowledged(Guid from, Lsn durable, ReplicaCore core, long now)
     {
         if (_sessions.Count == 0 || Find(from) is not { Lease: { } lease } session || durable < lease.Manifest.Last) return;
-        journal.Info($"{from} has installed the snapshot that ends with LSN {lease.Manifest.Last.Value}: "
-            + $"{session.BytesSent} bytes sent, {(now - session.BeganAt) / 1000} ms");
+        journal.Info("{Node} has installed the snapshot that ends with LSN {Lsn}: {BytesSent} bytes sent, {Millis} ms",
+            from, lease.Manifest.Last.Value, session.BytesSent, (now - session.BeganAt) / 1000);
         Served++;
         End(session, core);
     }
@@ -134,7 +134,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
             var session = _sessions[i];
             if (now - session.HeardAt > SilenceMicros)
             {
-                journal.Warning($"{session.To} has not asked for its snapshot for {SilenceMicros / 1_000_000} s; abandoning it");
+                journal.Warning("{Node} has not asked for its snapshot for {Seconds} s; abandoning it",
+                    session.To, SilenceMicros / 1_000_000);
                 End(session, core);
             }
             else if (now >= session.DueAt)

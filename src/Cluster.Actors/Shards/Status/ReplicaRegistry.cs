@@ -126,7 +126,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             reports[i] = new ReplicaReport(
                 node, role, replicas[i].State, member.Incarnation, heard.Applied, heard.Durable, leads ? _sent.GetValueOrDefault(node) : 0,
                 Math.Max(0, head - heard.Applied), leads ? _heads.LagMicros(heard.Applied, now) : -1,
-                heard.At == 0 ? -1 : now - heard.At, heard.ApplyErrors, heard.Divergences);
+                heard.At == 0 ? -1 : Math.Max(0, now - heard.At), heard.ApplyErrors, heard.Divergences);
             safe = Math.Min(safe, heard.Applied);
         }
 

@@ -3,6 +3,8 @@ namespace Cluster.Actors.Shards;
 /// <summary>What has happened to a shard's local replica since the node started. One writer (the shard's actor), any reader.</summary>
 public sealed class ShardCounters
 {
+    private long _reads;
+    private long _writes;
     private long _elections;
     private long _leaderChanges;
     private long _transfers;
@@ -13,6 +15,12 @@ public sealed class ShardCounters
     private long _parkings;
     private int _waiting;
     private int _sessions;
+
+    /// <summary>Operations that it has evaluated, as the leader or for READONLY clients. MGET has one for each key.</summary>
+    public long Reads => Volatile.Read(ref _reads);
+
+    /// <summary>Operations that may write, whether they changed anything or not. A transaction or script is one.</summary>
+    public long Writes => Volatile.Read(ref _writes);
 
     /// <summary>Elections that this replica has won.</summary>
     public long Elections => Volatile.Read(ref _elections);
@@ -41,6 +49,15 @@ public sealed class ShardCounters
 
     /// <summary>Client sessions whose writes are remembered, as of the last report.</summary>
     public int Sessions { get => Volatile.Read(ref _sessions); internal set => Volatile.Write(ref _sessions, value); }
+
+    internal void Evaluated(CommandBatch batch, int from, int end)
+    {
+        while (end > from && batch.IsDeferred(end - 1)) end--; // they come again
+        int writes = 0;
+        for (int i = from; i < end && batch.HasWrite; i++) writes += batch[i].IsWrite ? 1 : 0;
+        Volatile.Write(ref _writes, _writes + writes);
+        Volatile.Write(ref _reads, _reads + end - from - writes);
+    }
 
     internal void Elected() => Volatile.Write(ref _elections, _elections + 1);
 

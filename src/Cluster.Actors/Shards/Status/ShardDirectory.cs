@@ -1,5 +1,6 @@
 using Cluster.Actors.Slots;
 using Cluster.Storage;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Actors.Shards;
 
@@ -57,6 +58,7 @@ public sealed class ShardCell(int shard)
     private volatile bool _hasLedKeys;
     private long _keys;
     private long _expiringKeys;
+    private readonly (long Keys, long Expiring)[] _databases = new (long, long)[Cluster.Commands.Databases.Count];
     private volatile bool _diskFull;
 
     /// <summary>Boxes the value, so that it is replaced atomically.</summary>
@@ -73,6 +75,25 @@ public sealed class ShardCell(int shard)
     public SlotReport Slots { get => _slots; internal set => _slots = value; }
 
     public ShardCounters Counters { get; } = new();
+
+    internal KeyTraffic Traffic { get; } = new();
+
+    /// <summary>A replica that catches up may have data that was deleted long ago.</summary>
+    internal ShardSize Size => HasLocalReplica && State is ShardState.Replicating or ShardState.Leading ? LocalSize : ReportedSize;
+
+    internal ShardSize LocalSize { get; set; }
+
+    /// <summary>By the shard's leader. The topology actor writes it.</summary>
+    internal ShardSize ReportedSize { get; set; }
+
+    /// <summary>Deleted values of the local replica whose pages wait for the sweep.</summary>
+    internal long Markers { get; set; }
+
+    /// <summary>Why the last roll call could not give the shard a leader, and what to do. It counts while there is none.</summary>
+    public string? Obstacle { get; internal set; }
+
+    /// <summary>Of the local replica's files.</summary>
+    internal DamageList Damage { get; set; } = new();
 
     /// <summary>Refreshed a few times per second.</summary>
     public IReadOnlyList<ReplicaStatus> Replicas => _replicas;
@@ -115,6 +136,9 @@ public sealed class ShardCell(int shard)
     /// <summary>Those of <see cref="Keys"/> that have a time to live.</summary>
     public long ExpiringKeys { get => Volatile.Read(ref _expiringKeys); internal set => Volatile.Write(ref _expiringKeys, value); }
 
+    /// <summary>The share of one database in both counts.</summary>
+    internal ref (long Keys, long Expiring) KeysOf(int database) => ref _databases[database];
+
     /// <summary>Committed and visible on this node.</summary>
     public long CommitLsn { get => Volatile.Read(ref _commitLsn); internal set => Volatile.Write(ref _commitLsn, value); }
 
@@ -140,6 +164,9 @@ public sealed class ShardCell(int shard)
 
     /// <summary>Writes are rejected because too much log waits for the archive. Only this node's archiver sets it.</summary>
     public bool WritesStopped { get => _writesStopped; internal set => _writesStopped = value; }
+
+    /// <summary>Null if no other replica has reported its memory.</summary>
+    internal ReplicaMemory? OtherReplicas { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The snapshot that this replica is receiving, or null.</summary>
     public ResyncReport? Resync { get => _resync; internal set => _resync = value; }
@@ -168,6 +195,7 @@ public sealed class ShardDirectory
 
     public ShardDirectory(int shards)
     {
+        Shares = new ShardShares(this);
         _cells = new ShardCell[shards + 1];
         for (int i = 0; i < _cells.Length; i++) _cells[i] = new ShardCell(i - 1);
     }
@@ -179,6 +207,8 @@ public sealed class ShardDirectory
     public int Shards => _cells.Length - 1;
 
     public LongScripts Scripts { get; } = new();
+
+    internal ShardShares Shares { get; }
 
     public ShardCell this[int shard] => _cells[shard + 1];
 

@@ -1,4 +1,5 @@
 using Cluster.Storage;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
@@ -23,7 +24,7 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
         _cell.CommitLsn = _store.CommitLsn.Value;
         _cell.AppendedLsn = _store.LastLsn.Value;
         _cell.DurableLsn = _store.FlushedLsn.Value;
-        (_cell.Keys, _cell.ExpiringKeys) = (_store.Count, _store.ExpiringCount);
+        PublishKeys();
         // A leader's status does not show that its node is leaving. The next leader must know at once, or it may transfer back.
         if (_nodeLeaves && _cell.State == ShardState.Leading && State != ShardState.Leading) Broadcast(context.Clock.Now);
         bool begins = _cell.State != ShardState.Leading && State == ShardState.Leading;
@@ -59,5 +60,21 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
     {
         var state = _nodeLeaves && State is ShardState.Replicating or ShardState.CatchingUp ? ShardState.Stopping : State;
         registry.Publish(_cell, context.Core, state, now, final);
+    }
+
+    /// <summary>Leaves out the keys that a flush has abandoned.</summary>
+    private void PublishKeys()
+    {
+        long keys = 0, expiring = 0;
+        for (int database = 0; database < DatabaseTable.Count; database++)
+        {
+            var space = _store.Spaces[0].Space(_store.Databases.SpaceOf(database));
+            var counts = _cell.KeysOf(database) = (space?.Count ?? 0, space?.ExpiringCount ?? 0);
+            (keys, expiring) = (keys + counts.Keys, expiring + counts.Expiring);
+        }
+
+        (_cell.Keys, _cell.ExpiringKeys) = (keys, expiring);
+        _cell.LocalSize = ShardSize.Of(_store, directory.Shares.Limit.IsSet ? _store.Meter.Measure().Kept : _store.Meter.Committed);
+        _cell.Markers = _store.MarkerCount;
     }
 }

@@ -40,7 +40,8 @@ internal sealed class ExpiryRepair(
         _running = false;
         if (scan.Failure is { } failure)
         {
-            journal.Warning($"expiry times from the future cannot be corrected now; the next attempt is in a minute: {failure.Message}");
+            journal.Warning("expiry times from the future cannot be corrected now; the next attempt is in a minute: {Cause}",
+                failure.Message);
             _pausedUntil = now + FailurePauseMicros;
             return;
         }
@@ -74,7 +75,8 @@ internal sealed class ExpiryRepair(
     {
         long timestamp = Math.Max(store.Stamp(clock), store.Log.LastTimestamp);
         store.AppendClock(_term, timestamp, store.LastClock!.Value with { Leap = 0, RepairThrough = Lsn.None, FoundAt = 0 });
-        journal.Warning($"the log held times from the future; timestamps are right again, and {_repaired} expiry times were corrected");
+        journal.Warning("the log held times from the future; timestamps are right again, and {Keys} expiry times were corrected",
+            _repaired);
         _scan = null;
     }
 }

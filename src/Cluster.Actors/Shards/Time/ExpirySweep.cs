@@ -7,7 +7,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Active expiry on the leader (S11): appends deletes for expired keys, a bounded number per round. Key names that are not in memory are
-/// read by a worker, one read at a time.
+/// read by a worker, one read at a time. The keys that FLUSHDB has abandoned go the same way.
 /// </summary>
 internal sealed class ExpirySweep(
     ShardStore store, HybridClock clock, WatchedKeys watched, ShardEvents events, IBlockingWorkers workers, IShardMailbox mailbox)
@@ -21,13 +21,14 @@ internal sealed class ExpirySweep(
     private const int KeysPerRound = 512;
 
     private readonly List<ExpiredKey> _found = [];
+    private readonly AbandonedKeys _abandoned = new(store);
     private byte[] _key = new byte[256];
     private ExpiryCursor _cursor;
     private ExpiryRead? _reading;
     private long _nextAt;
 
     /// <summary>When a round is due, in monotonic µs.</summary>
-    public long DueAt => store.ExpiringCount > 0 && _reading is null ? _nextAt : long.MaxValue;
+    public long DueAt => (store.ExpiringCount > 0 || store.Databases.HasAbandonedKeys) && _reading is null ? _nextAt : long.MaxValue;
 
     /// <summary>Starts over for a new term.</summary>
     public void Begin()
@@ -44,8 +45,8 @@ internal sealed class ExpirySweep(
         _found.Clear();
         long time = clock.Now;
         store.NextExpired(time, KeysPerRound, ref _cursor, _found);
-        _nextAt = now + (_cursor.IsAtStart ? PauseMicros : BusyPauseMicros);
-        List<ValueLocation>? cold = null;
+        var cold = store.IsCongested ? null : _abandoned.Next();
+        _nextAt = now + (_cursor.IsAtStart && cold is null ? PauseMicros : BusyPauseMicros);
         foreach (var key in _found)
         {
             var outcome = store.ReadKeyFromMemory(key.Location, _key, out int length);
@@ -80,10 +81,11 @@ internal sealed class ExpirySweep(
     {
         var lookup = store.Find(key);
         bool hasPages = KeyTags.HasPages(lookup.Tag);
-        if (!lookup.IsExpired(time) || (hasPages && lookup.Location != headPlace)) return;
+        bool isAbandoned = lookup.Found && store.Databases.LabelOf(key) == DatabaseTable.None;
+        if (!(isAbandoned || lookup.IsExpired(time)) || (hasPages && lookup.Location != headPlace)) return;
         var result = store.AppendExpiry(term, store.Stamp(clock), key, hasPages ? head : null);
         if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
-        if (result.Appended) events.Expired(result.Lsn, key);
+        if (result.Appended) events.Expired(result.Lsn, key, lookup.Tag);
     }
 }
 
@@ -98,9 +100,9 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
     public void Run()
     {
         byte[] key = new byte[256];
-        try
+        foreach (var place in places)
         {
-            foreach (var place in places)
+            try
             {
                 var outcome = store.ReadKey(place, key, out int length);
                 if (length > key.Length) outcome = store.ReadKey(place, key = new byte[length], out length);
@@ -109,10 +111,11 @@ internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, T
                     outcome = store.ReadFromDisk(place, key.AsSpan(0, length), head);
                 if (outcome == ValueReadOutcome.Copied) Keys.Add((key.AsSpan(0, length).ToArray(), place, head));
             }
-        }
-        catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
-        {
-            // An unreadable key stays. A client that reads it gets the error.
+            catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
+            {
+                // An unreadable key stays until its repair has failed. Then it goes, as by DEL, without its pages.
+                if (store.Repair.IsLost(place, out byte[]? lost) && lost is not null) Keys.Add((lost, place, null));
+            }
         }
 
         mailbox.Post(this);

@@ -13,14 +13,18 @@ internal sealed class TimeRecords(ShardStore store, HybridClock clock, ShardSett
     private Lsn _newest;
     private long _newestSeenAt;
 
-    public long DueAt => _intervalMicros > 0 ? _newestSeenAt + _intervalMicros : long.MaxValue;
+    /// <summary>A replica needs a record now, whatever the interval.</summary>
+    public bool IsWanted { get; set; }
+
+    public long DueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + _intervalMicros : long.MaxValue;
 
     /// <summary>Call it only while this replica may append.</summary>
     public void Tick(Term term, long now)
     {
         if (store.LastLsn != _newest) (_newest, _newestSeenAt) = (store.LastLsn, now);
+        (long dueAt, IsWanted) = (DueAt, false);
         // The last space on a disk is left for more important records.
-        if (now < DueAt || store.Log.Shortage is not null) return;
+        if (now < dueAt || store.Log.Shortage is not null) return;
         EndOldSegment();
         (_newest, _newestSeenAt) = (store.AppendTime(term, store.Stamp(clock)), now);
     }

@@ -7,8 +7,11 @@ public enum ChangeKind : byte
     Put = 0,
     Delete = 1,
 
-    /// <summary>Every key of the shard is gone. No key.</summary>
+    /// <summary>All of the database's keys in this shard are gone. No key.</summary>
     Flush = 2,
+
+    /// <summary>Two databases have exchanged their keys. No key. Only a reader of all databases gets it.</summary>
+    Swap = 3,
 }
 
 /// <summary>
@@ -22,4 +25,17 @@ public enum ChangeKind : byte
 /// <param name="Type">What a put has left in the key. Only a string comes with its value.</param>
 public readonly record struct Change(
     int Shard, Lsn Lsn, Term Term, long Time, ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ExpiresAt,
-    bool EndsRecord, KeyType Type = KeyType.String);
+    bool EndsRecord, KeyType Type = KeyType.String)
+{
+    /// <summary>Null for a flush of all databases.</summary>
+    public int? Database { get; init; } = 0;
+
+    /// <summary>The second database of a swap.</summary>
+    public int? OtherDatabase { get; init; }
+
+    /// <summary>
+    /// The length of a large string whose value the record lacks, and otherwise 0. Read such a value by its key. It happens to changes from
+    /// before the slot was created.
+    /// </summary>
+    public int OmittedBytes { get; init; }
+}

@@ -59,20 +59,18 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
             if (records.Verdict == ReadVerdict.Unavailable) throw Unavailable(shard);
+            if (records.Verdict == ReadVerdict.Damaged)
+                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
+                    $"the log of shard {shard} is damaged after LSN {after.Value} on this node, and no replica has supplied "
+                    + $"an intact copy: see this node's log, and continue on another node"), isTransient: true);
             if (records.Verdict == ReadVerdict.Released)
                 throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
                     $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
                     + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false);
             after = records.Last;
-            try
-            {
-                yield return records;
-            }
-            finally
-            {
-                if (records.Length > SmallPieceBytesMax) _largeTurns.Release();
-                records.Dispose();
-            }
+            if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
+            yield return records;
+            records.Dispose();
 
             if (node.Time.GetElapsedTime(seenAt) < SignOfLife) continue;
             seenAt = node.Time.GetTimestamp();
@@ -115,10 +113,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private async Task<Lsn> PlaceOf(int shard, string name, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
-        if (reply.Error is { } error)
-            throw new ChangeFeedException(
-                error, isTransient: !error.StartsWith("NOSLOT", StringComparison.Ordinal)
-                && !error.StartsWith("SLOTLOST", StringComparison.Ordinal));
+        if (reply.Error is { } error) throw ChangeFeedException.Of(error);
         return new Lsn(reply.Restart - 1);
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
@@ -35,12 +36,19 @@ public enum AdminOperation : byte
 
     /// <summary>Raises the feature level to the highest that all nodes support.</summary>
     RaiseLevel = 9,
+
+    /// <summary>Sets the default limits of replication slots.</summary>
+    SlotLimits = 10,
+
+    /// <summary>Changes the users and settings. The node is the sender.</summary>
+    SharedConfig = 11,
 }
 
 /// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>
 /// <param name="Number">The sender's request id.</param>
 /// <param name="Argument">A shard number or the verb's count.</param>
-public sealed record AdminRequest(long Number, AdminOperation Verb, Guid Node, int Argument) : IControlMessage
+public sealed record AdminRequest(
+    long Number, AdminOperation Verb, Guid Node, int Argument, SetSlotLimits? Limits = null, SharedConfig? Change = null) : IControlMessage
 {
     private const int ValueBytes = 5;
 
@@ -55,11 +63,33 @@ public sealed record AdminRequest(long Number, AdminOperation Verb, Guid Node, i
         return batch.Add(CommandKind.Order, id, value);
     }
 
+    internal static void AddTo(CommandBatch batch, SetSlotLimits limits)
+    {
+        using var value = new WireWriter();
+        value.U8((byte)AdminOperation.SlotLimits);
+        value.I32(0);
+        SlotSerializer.Write(value, limits);
+        batch.Add(CommandKind.Order, Guid.Empty.ToByteArray(), value.ToArray());
+    }
+
+    internal static void AddTo(CommandBatch batch, Guid sender, SharedConfig change)
+    {
+        using var value = new WireWriter();
+        value.U8((byte)AdminOperation.SharedConfig);
+        value.I32(0);
+        value.Text(change.Json);
+        batch.Add(CommandKind.Order, sender.ToByteArray(), value.ToArray());
+    }
+
     internal static AdminRequest Of(CommandBatch batch, long number)
     {
         var value = batch.Value(0);
+        var rest = new WireReader(value[ValueBytes..].ToArray());
+        var verb = (AdminOperation)value[0];
         return new AdminRequest(
-            number, (AdminOperation)value[0], new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]));
+            number, verb, new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]),
+            verb == AdminOperation.SlotLimits ? SlotSerializer.ReadLimits(ref rest) : null,
+            verb == AdminOperation.SharedConfig ? new SharedConfig(rest.Text()) : null);
     }
 }
 

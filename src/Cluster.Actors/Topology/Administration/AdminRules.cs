@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Topology.Placement;
 
 namespace Cluster.Actors.Topology;
@@ -18,6 +19,10 @@ internal static class AdminRules
         TopologyContent content, AdminRequest order, Func<Guid, bool> isHere, ShardMembersMap members)
     {
         if (order.Verb == AdminOperation.Rebalance) return ("", content.WithPinned([]));
+        if (order is { Verb: AdminOperation.SlotLimits, Limits: { } limits })
+            return content.Level >= FeatureLevels.PeerRequests
+                ? ("", content.WithSlotDefaults(new SlotDefaults(limits, SlotLimitsOrigin.Command)))
+                : ($"TRYAGAIN shared slot limits need feature level {FeatureLevels.PeerRequests}: see CLUSTER LEVEL", null);
         if (order.Verb == AdminOperation.Replicas)
             return order.Argument is >= 1 and <= ReplicasMax ? ("", content.WithReplicas(order.Argument)) : (
                 $"ERR expected 1 to {ReplicasMax} replicas, got {order.Argument}", null);

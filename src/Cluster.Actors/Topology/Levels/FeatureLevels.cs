@@ -24,4 +24,8 @@ public static class FeatureLevels
 
     /// <summary>The head of a list or stream may hold its newest entries beside its pages.</summary>
     public const int EndBuffers = 6;
+
+    /// <summary>Nodes ask each other over their links, also for the repair of damaged files. Shards may hold journals.</summary>
+    /// <remarks>It also brings the databases other than 0.</remarks>
+    public const int PeerRequests = 7;
 }

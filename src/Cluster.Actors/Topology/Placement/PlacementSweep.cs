@@ -4,8 +4,8 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>
-/// Run every second by the meta shard's leader. It marks nodes as unreachable or returned, runs the planner, and returns a new topology or
-/// null. Its own state ends with the leadership; the marks are stored in the topology.
+/// Run by the meta shard's leader, every second and after each event of Akka.Cluster. It marks the nodes, runs the planner, and returns a
+/// new topology or null. Its own state ends with the leadership; the marks are stored in the topology.
 /// </summary>
 internal sealed class PlacementSweep(MembershipSettings settings)
 {
@@ -20,6 +20,9 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     /// <summary>The last input that needed no moves. It is not planned again.</summary>
     private (TopologyContent? Content, long Members, string Nodes) _done;
 
+    /// <summary>Outlasts the leadership, because an event comes only once.</summary>
+    public PresenceMarks Presence { get; } = new();
+
     /// <summary>Resets the state when this node does not lead the meta shard.</summary>
     public void Rest()
     {
@@ -33,8 +36,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     public TopologyContent? Next(TopologyContent content, ShardMembersMap members, long now, long time)
     {
         _ledSince ??= now;
-        var marked = content;
-        foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(content.MarkOf(node.Id), members, now, time)) ?? marked;
+        var marked = Presence.Apply(content, node => members.IsHere(node, now), now);
+        foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(marked.MarkOf(node.Id), members, now, time)) ?? marked;
         if (now - _ledSince.Value < SettleMicros) return ReferenceEquals(marked, content) ? null : marked;
 
         string nodes = string.Join(

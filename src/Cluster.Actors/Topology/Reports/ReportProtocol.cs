@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Topology;
@@ -19,9 +20,12 @@ public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<G
 /// <param name="StoredLevel">The level that its stored topology requires.</param>
 /// <param name="Penalty">See <see cref="LeaderPenalties"/>. Negative for a build that reports neither it nor the next field.</param>
 /// <param name="Unheard">The nodes whose reports do not reach it.</param>
+/// <param name="Memory">Null for a build without a memory budget.</param>
+/// <param name="Slots">Null for a build whose slot managers exchange nothing.</param>
 public sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
-    FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First, int Penalty = -1, ImmutableArray<Guid> Unheard = default)
+    FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First, int Penalty = -1, ImmutableArray<Guid> Unheard = default,
+    MemoryReport? Memory = null, SlotSummary? Slots = null)
     : IControlMessage
 {
     public ImmutableArray<Guid> Unheard { get; } = Unheard.IsDefault ? [] : Unheard;

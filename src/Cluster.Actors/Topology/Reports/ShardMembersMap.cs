@@ -52,6 +52,9 @@ public sealed class ShardMembersMap
     /// </summary>
     internal NodeReport? RecentReportOf(Guid node, long now) => RecentArrivalOf(node, now)?.Report;
 
+    /// <summary>The last report of another node, however old.</summary>
+    internal NodeReport? LastReportOf(Guid node) => _arrivals.GetValueOrDefault(node).Report;
+
     internal long VersionOf(Guid node) => _nodes.GetValueOrDefault(node).Version;
 
     /// <summary>The node has that topology or a newer one, and none of its reports is missing here.</summary>

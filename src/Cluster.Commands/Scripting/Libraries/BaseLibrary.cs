@@ -35,10 +35,8 @@ internal static class BaseLibrary
         long radix = lua.OptionalInteger(2, 10);
         if (radix == 10) return lua.TryNumber(1, out double number) ? lua.Push(number) : lua.PushNil();
         if (radix is < 2 or > 36) throw new LuaArgumentException(2, "base out of range");
-        var digits = lua.CheckBytes(1).Trim(LuaNumbers.Spaces);
-        lua.Spend(lua.Bytes(1).Length / 32);
-        if (radix == 16 && digits is [(byte)'0', (byte)'x' or (byte)'X', _, ..]) digits = digits[2..];
-        return LuaNumbers.TryParseDigits(digits, (int)radix, out double value) ? lua.Push(value) : lua.PushNil();
+        lua.Spend(lua.CheckBytes(1).Length / 32);
+        return LuaNumbers.TryParse(lua.Bytes(1), (int)radix, out double value) ? lua.Push(value) : lua.PushNil();
     }
 
     private static int ToText(LuaStack lua)

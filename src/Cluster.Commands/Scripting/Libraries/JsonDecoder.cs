@@ -179,7 +179,7 @@ internal ref struct JsonDecoder(LuaStack lua, JsonOptions options, ReadOnlySpan<
     private bool TryReadCodeUnit(out char unit)
     {
         unit = default;
-        if (!Skip("\\u"u8) || Rest.Length < 4 || !LuaNumbers.TryParseDigits(Rest[..4], 16, out double code)) return false;
+        if (!Skip("\\u"u8) || Rest.Length < 4 || !LuaNumbers.TryParseDigits(Rest[..4], 16, out ulong code, out _)) return false;
         unit = (char)code;
         _at += 4;
         return true;

@@ -107,7 +107,7 @@ internal sealed class RedisLibrary
     {
         if (!TryReadArguments(lua)) return false;
         var arguments = _arguments.Arguments;
-        var command = Find(arguments[0]);
+        var command = DataCommands.Find(arguments[0]);
         if (command is null && !NodeCommands.IsRefused(arguments[0])) return PushError(lua, "Unknown Redis command called from script");
         if (command?.Accepts(arguments.Count) == false) return PushError(lua, "Wrong number of args calling Redis command from script");
         if (command is null || (command.Traits & CommandTraits.NoScript) != 0)
@@ -119,8 +119,6 @@ internal sealed class RedisLibrary
         new RespToLua(lua, _reply.Span).Push();
         return _reply.Span[0] != '-';
     }
-
-    private CommandInfo? Find(ReadOnlySpan<byte> name) => _keys.Commands.Find(name) ?? NodeCommands.Find(name);
 
     private bool TryReadArguments(LuaStack lua)
     {
@@ -149,7 +147,7 @@ internal sealed class RedisLibrary
     {
         if (!TryReadArguments(lua)) return lua.Raise();
         var arguments = _arguments.Arguments;
-        if (Find(arguments[0]) is not { } command) return Fail(lua, "Invalid command passed to redis.acl_check_cmd()");
+        if (DataCommands.Find(arguments[0]) is not { } command) return Fail(lua, "Invalid command passed to redis.acl_check_cmd()");
         if (!command.Accepts(arguments.Count)) return Fail(lua, "Wrong number of args calling Redis command from script");
         return lua.Push(_keys.Commands.Allows(command, arguments));
     }

@@ -92,7 +92,9 @@ internal static class StringLibrary
         while (rest.IndexOf((byte)'%') is >= 0 and var percent)
         {
             lua.Spend(2);
-            rest = rest[(percent + 1)..].TrimStart("-+ #0123456789."u8);
+            lua.Buffer.Append(rest[..(percent + 1)]);
+            var options = rest[(percent + 1)..];
+            rest = options.TrimStart("-+ #0123456789."u8);
             char conversion = rest.IsEmpty ? ' ' : (char)rest[0];
             if (conversion != '%')
             {
@@ -100,11 +102,34 @@ internal static class StringLibrary
                 PushConverted(lua, used, conversion);
             }
 
+            AppendConversion(lua, options[..^rest.Length], conversion);
             rest = rest[1..];
         }
 
+        lua.Buffer.Append(rest);
+        lua.PushBuffer();
+        lua.Replace(count + 2);
         lua.Call(used, 1);
         return 1;
+    }
+
+    /// <summary>Leaves out the flags that C ignores, because Lua 5.4 refuses them.</summary>
+    private static void AppendConversion(LuaStack lua, ReadOnlySpan<byte> options, char conversion)
+    {
+        var ignored = conversion switch
+        {
+            'd' or 'i' => "#"u8,
+            'u' => "#+ "u8,
+            'o' or 'x' or 'X' => "+ "u8,
+            'c' or 's' => "#+ 0"u8,
+            'q' => "#+ 0-"u8,
+            _ => default,
+        };
+        var size = options.TrimStart("#+ 0-"u8);
+        foreach (byte flag in options[..^size.Length])
+            if (!ignored.Contains(flag)) lua.Buffer.Append(flag);
+        if (conversion != 'q') lua.Buffer.Append(conversion == 'c' && size.IndexOf((byte)'.') is >= 0 and var point ? size[..point] : size);
+        lua.Buffer.Append((byte)conversion);
     }
 
     private static void PushConverted(LuaStack lua, int argument, char conversion)

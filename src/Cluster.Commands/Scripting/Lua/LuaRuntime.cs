@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -19,12 +20,14 @@ internal sealed unsafe class LuaRuntime : IDisposable
 
     private readonly List<(string Name, LuaFunction Body)> _functions = [];
     private readonly LuaAllocator _allocator = new();
+    private readonly MemoryLease _lease = new(MemoryBudget.OfProcess);
     private readonly Action<long> _spend;
     private WeakGCHandle<LuaRuntime> _self;
     private nint _state;
     private Exception? _abort;
     private bool _isInLua;
     private bool _wasRefused;
+    private bool _isNodeShort;
 
     /// <param name="spend">Counts steps of work. It stops the run by throwing.</param>
     public LuaRuntime(Action<long> spend)
@@ -34,7 +37,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
 
         // The finalizer closes the state, which calls the allocator.
         _self = new WeakGCHandle<LuaRuntime>(this, trackResurrection: true);
-        _state = lua_newstate(&Allocate, WeakGCHandle<LuaRuntime>.ToIntPtr(_self));
+        _state = lua_newstate(&OnAllocate, WeakGCHandle<LuaRuntime>.ToIntPtr(_self));
         ExtraSpace(_state) = WeakGCHandle<LuaRuntime>.ToIntPtr(_self);
 
         // Nearly all that a run makes dies with it. Its memory is then reused while it is still in the processor's cache.
@@ -59,21 +62,22 @@ internal sealed unsafe class LuaRuntime : IDisposable
     {
         ThrowIfAborted();
         _spend(steps);
-        if (MemoryBytes <= MemoryBytesMax) return;
+        if (Fits(0)) return;
         CollectGarbage();
-        if (MemoryBytes > MemoryBytesMax) throw TooMuchMemory();
+        if (!Fits(0)) throw Shortage();
     }
 
     public void CollectGarbage()
     {
         _spend(MemoryBytes / BytesPerStep);
         _ = lua_gc(_state, FullCollection);
+        _lease.ShrinkTo(Footprint(0));
     }
 
     public void PushFunction(string name, LuaFunction body)
     {
         lua_pushinteger(_state, _functions.Count);
-        lua_pushcclosure(_state, &Dispatch, upvalues: 1);
+        lua_pushcclosure(_state, &OnCall, upvalues: 1);
         _functions.Add((name, body));
     }
 
@@ -84,7 +88,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
         int status = lua_pcallk(thread, arguments, results, handler, 0, 0);
         _isInLua = false;
         ThrowIfAborted();
-        return status == OutOfMemory ? throw TooMuchMemory() : status == 0;
+        return status == OutOfMemory ? throw Shortage() : status == 0;
     }
 
     /// <summary>Prepares for the next run, however this one ended.</summary>
@@ -93,6 +97,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
         lua_settop(_state, 0);
         (_abort, _wasRefused) = (null, false);
         Buffer.Reset();
+        _lease.ShrinkTo(Footprint(0));
     }
 
     public void Dispose()
@@ -107,7 +112,15 @@ internal sealed unsafe class LuaRuntime : IDisposable
     private static LuaRuntime Of(nint handle) =>
         WeakGCHandle<LuaRuntime>.FromIntPtr(handle).TryGetTarget(out var runtime) ? runtime : throw new ObjectDisposedException("Lua");
 
+    // Nothing may be inlined into these two. A call without a GC transition makes the compiler poll for a collection, and it can put that
+    // poll behind the switch back to native mode. The thread then returns to Lua in managed mode, and its next callback ends the process.
     [UnmanagedCallersOnly]
+    private static void* OnAllocate(nint context, void* block, nuint oldSize, nuint newSize) => Allocate(context, block, oldSize, newSize);
+
+    [UnmanagedCallersOnly]
+    private static int OnCall(nint thread) => Dispatch(thread);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static void* Allocate(nint context, void* block, nuint oldSize, nuint newSize)
     {
         var runtime = Of(context);
@@ -119,7 +132,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
         return runtime._allocator.Resize(block, oldSize, newSize);
     }
 
-    [UnmanagedCallersOnly]
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static int Dispatch(nint thread)
     {
         var runtime = Of(ExtraSpace(thread));
@@ -176,14 +189,27 @@ internal sealed unsafe class LuaRuntime : IDisposable
         if (bytes >= 4 * BytesPerStep) SpendOrAbort(Math.Min(bytes, MemoryBytesMax) / BytesPerStep);
         if (!_isInLua) return true;
         if (_abort is not null) return false;
-        bool fits = bytes <= MemoryBytesMax - MemoryBytes;
+        bool fits = Fits(bytes);
 
         // After a refusal Lua collects all garbage and asks once more.
-        if (!fits && _wasRefused) _abort = TooMuchMemory();
+        if (!fits && _wasRefused) _abort = Shortage();
         else if (!fits) SpendOrAbort(MemoryBytes / BytesPerStep);
         _wasRefused = !fits;
         return fits;
     }
+
+    private bool Fits(long more)
+    {
+        bool isAllowed = more <= MemoryBytesMax - MemoryBytes;
+        if (isAllowed && _lease.TryCover(Footprint(more))) return true;
+        _isNodeShort = isAllowed;
+        return false;
+    }
+
+    /// <summary>The C library adds about a quarter to Lua's small blocks.</summary>
+    private long Footprint(long more) => (MemoryBytes + more) * 5 / 4 + Buffer.Capacity;
+
+    private CommandLimitException Shortage() => _isNodeShort ? CommandLimitException.NoMemory() : TooMuchMemory();
 
     private void SpendOrAbort(long steps)
     {
@@ -207,6 +233,7 @@ internal sealed unsafe class LuaRuntime : IDisposable
         if (_state == 0) return;
         lua_close(_state);
         _allocator.FreeKept();
+        _lease.Dispose();
         _state = 0;
         _self.Dispose();
     }
@@ -217,6 +244,8 @@ internal sealed unsafe class LuaRuntime : IDisposable
         {
             if (bytes > MemoryBytesMax) throw TooMuchMemory();
             runtime.Spend(bytes / BytesPerStep);
+            // Its content is about to become a string of Lua, which the allocator cannot refuse.
+            if (!runtime._lease.TryCover(runtime.Footprint(2 * bytes))) throw CommandLimitException.NoMemory();
         }
     }
 }

@@ -12,7 +12,7 @@ internal static class LuaSandbox
     [
         LuaSlot.Raiser, LuaSlot.Format, LuaSlot.ReadOnlyTables, LuaSlot.ErrorHandler, LuaSlot.ToText, LuaSlot.Modulo,
         LuaSlot.ScriptEnvironment, LuaSlot.ScriptGlobals, LuaSlot.LibraryEnvironment, LuaSlot.LoadingGlobals, LuaSlot.FunctionGlobals,
-        LuaSlot.Index, LuaSlot.Ordered, LuaSlot.Pack,
+        LuaSlot.Index, LuaSlot.Ordered, LuaSlot.Pack, LuaSlot.Rare,
     ];
 
     public static void Install(LuaStack lua, (string Name, (string, LuaFunction)[] Functions)[] libraries)
@@ -49,7 +49,8 @@ internal static class LuaSandbox
             lua.Push(LuaSlot.Modulo);
             lua.Push(LuaSlot.Ordered);
             lua.Push(LuaSlot.Pack);
-            return lua.TryCall(4, 1);
+            lua.Push(LuaSlot.Rare);
+            return lua.TryCall(5, 1);
         }
         catch (LuaException error)
         {

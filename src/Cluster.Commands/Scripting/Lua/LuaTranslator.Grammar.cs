@@ -55,7 +55,14 @@ internal sealed partial class LuaTranslator
             Expression();
         }
         else if (!Accept("return")) CallOrAssignment();
-        else if (!IsAtBlockEnd && Symbol is not ";") Expressions();
+        else if (!IsAtBlockEnd && Symbol is not ";") Results();
+    }
+
+    /// <summary>A tail call of the global `error` would drop the frame whose line it names. Parentheses prevent that.</summary>
+    private void Results()
+    {
+        bool raises = _lexer.TextOf(_token) is "error";
+        if (Expressions() is [var only] && raises) WrapInCall(" (", only.Start, only.End, () => _names["error"].Holds);
     }
 
     private void DoBlock(Token first)
@@ -81,9 +88,16 @@ internal sealed partial class LuaTranslator
 
     private void For(Token first)
     {
-        Variables();
-        if (!Accept("=") && !Accept("in")) throw Error("'=' or 'in' expected");
-        Expressions();
+        var variables = Variables();
+        bool counts = Accept("=");
+        if (!counts && !Accept("in")) throw Error("'=' or 'in' expected");
+        var values = Expressions();
+        if (!counts)
+        {
+            Assign(variables, []);
+            WrapInCall($" {Rare}.firstThree(", values[0].Start, _previousEnd);
+        }
+
         DoBlock(first);
     }
 
@@ -92,18 +106,17 @@ internal sealed partial class LuaTranslator
         var first = _token;
         if (Accept("function"))
         {
-            Variable();
+            Assign([Variable()], []);
             FunctionBody(first);
             return;
         }
 
-        Variables();
-        if (Accept("=")) Expressions();
+        Assign(Variables(), Accept("=") ? Expressions() : []);
     }
 
     private void NamedFunction(Token first)
     {
-        Variable();
+        Assign([Variable()], []);
         while (Accept(".")) Name();
         if (Accept(":")) Name();
         FunctionBody(first);
@@ -115,7 +128,7 @@ internal sealed partial class LuaTranslator
         bool isVariadic = false;
         while (Symbol is not ")" && !(isVariadic = Accept("...")))
         {
-            Variable();
+            Assign([Variable()], []);
             if (!Accept(",")) break;
         }
 
@@ -132,85 +145,74 @@ internal sealed partial class LuaTranslator
 
     private void CallOrAssignment()
     {
-        if (Suffixed()) return;
-        while (Accept(",")) Suffixed();
+        List<Value> targets = [Suffixed()];
+        if (targets[0].IsCall) return;
+        while (Accept(",")) targets.Add(Suffixed());
         Expect("=");
-        Expressions();
+        Assign(targets, Expressions());
     }
 
-    private void Variables()
+    private List<Value> Variables()
     {
-        do Variable();
-        while (Accept(","));
+        List<Value> all = [Variable()];
+        while (Accept(",")) all.Add(Variable());
+        return all;
     }
 
-    private void Expressions()
+    private List<Value> Expressions()
     {
-        do Expression();
-        while (Accept(","));
+        List<Value> all = [Expression()];
+        while (Accept(",")) all.Add(Expression());
+        return all;
     }
 
-    /// <summary>Parses the operators that bind tighter than the limit. Returns true if the value needs no conversion for `..`.</summary>
-    private bool Expression(int limit = 0)
+    /// <summary>Parses the operators that bind tighter than the limit.</summary>
+    private Value Expression(int limit = 0)
     {
         Descend();
-        int start = _token.Start;
-        bool isText = IsAtString;
-        if (Accept("not") || Accept("-") || Accept("#")) Expression(UnaryPriority);
-        else Operand();
-
+        var value = Operand();
         while (Priority is var priority && priority.Left > limit)
         {
-            var (operation, leftEnd) = (_token, _previousEnd);
+            var operation = _token;
             Advance();
-            var right = _token;
-            bool isRightText = Expression(priority.Right);
-            var symbol = _lexer.TextOf(operation);
-            if (symbol is "..")
-            {
-                if (!isText) WrapInCall($" {ToText}(", start, leftEnd);
-                if (!isRightText) WrapInCall($" {ToText}(", right.Start, _previousEnd);
-            }
-            else if (symbol is "%")
-            {
-                Replace(operation.Start, operation.End, ",");
-                WrapInCall($" {Modulo}(", start, _previousEnd);
-            }
-            else if (symbol is "<" or ">" or "<=" or ">=" && (right.Kind != TokenKind.Number || right.End != _previousEnd))
-                WrapInCall($" {Ordered}(", right.Start, _previousEnd);
-
-            isText = symbol is "..";
+            value = Binary(value, operation, Expression(priority.Right));
         }
 
         _depth--;
-        return isText;
+        return value;
     }
 
-    private void Operand()
+    private Value Operand()
     {
-        var first = _token;
-        if (first.Kind == TokenKind.Number) NumberLiteral();
-        else if (IsAtString) StringLiteral();
+        var (first, isText) = (_token, IsAtString);
+        NumberGuess? guess = null;
+        if (first.Kind == TokenKind.Number) return NumberLiteral();
+        if (isText) StringLiteral();
+        else if (Accept("-")) guess = Expression(UnaryPriority).Guess;
+        else if (Accept("not") || Accept("#")) Expression(UnaryPriority);
         else if (Symbol is "nil" or "true" or "false") Advance();
         else if (Accept("...")) _usesDots = true;
         else if (Symbol is "{") Table();
         else if (Accept("function")) FunctionBody(first);
-        else Suffixed();
+        else return Suffixed();
+        return new Value(first.Start, _previousEnd, guess, IsText: isText);
     }
 
-    /// <summary>A name or parentheses, with their fields and calls. Returns true if it ends with a call.</summary>
-    private bool Suffixed()
+    /// <summary>A name or parentheses, with their fields and calls.</summary>
+    private Value Suffixed()
     {
         var first = _token;
-        if (first.Kind == TokenKind.Name) Variable();
+        Value value;
+        if (first.Kind == TokenKind.Name) value = Variable();
         else if (!Accept("(")) throw Error("unexpected symbol");
         else
         {
-            Expression();
+            var guess = Expression().Guess;
             ExpectClosing(")", first);
+            value = new Value(first.Start, _previousEnd, guess);
         }
 
-        for (bool isCall = false; ;)
+        while (true)
         {
             int start = _token.Start;
             bool isIndex = Symbol is "." or "[";
@@ -221,9 +223,9 @@ internal sealed partial class LuaTranslator
                 Name();
                 if (!TryArguments()) throw Error("function arguments expected");
             }
-            else if (!TryArguments()) return isCall;
+            else if (!TryArguments()) return value;
 
-            isCall = !isIndex;
+            value = new Value(first.Start, _previousEnd, IsCall: !isIndex);
         }
     }
 

@@ -36,9 +36,10 @@ internal enum LuaSlot
     Index = -13,
     Ordered = -14,
     Pack = -15,
+    Rare = -16,
 
     /// <summary>A table of the compiled scripts and libraries, by number.</summary>
-    Compiled = -16,
+    Compiled = -17,
 }
 
 /// <summary>Takes its arguments from the stack, pushes its results and returns their number.</summary>

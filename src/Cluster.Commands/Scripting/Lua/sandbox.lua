@@ -86,8 +86,10 @@ local function toText(value)
   return value
 end
 
+-- The types matter only once a table can have `__mod`, and asking for them takes longer than the operation.
+local hasMetatables = false
 local function modulo(a, b)
-  if type(a) == "number" and type(b) == "number" then return a - a / b // 1 * b end
+  if not hasMetatables or type(a) == "number" and type(b) == "number" then return a - a / b // 1 * b end
   return a % b
 end
 
@@ -96,6 +98,33 @@ local function ordered(value)
   if type(value) == "string" and #value > 256 then host.base.chargeOrdering(value) end
   return value
 end
+
+-- Lua 5.1 compares two tables by a metamethod only if both have the same one.
+local function sharedHandler(a, b, event)
+  local first, second = metatableOf(a), metatableOf(b)
+  local handler = first and second and rawget(first, event)
+  return handler and rawequal(handler, rawget(second, event)) and handler
+end
+
+local function isEqual(a, b)
+  if sharedHandler(a, b, "__eq") then return a == b end
+  return rawequal(a, b)
+end
+
+local function isAtMost(a, b)
+  if sharedHandler(a, b, "__lt") and not sharedHandler(a, b, "__le") then return not (b < a) end
+  return a <= ordered(b)
+end
+
+local rare = {
+  ["=="] = isEqual,
+  ["~="] = function(a, b) return not isEqual(a, b) end,
+  ["<="] = isAtMost,
+  [">="] = function(a, b) return isAtMost(b, a) end,
+
+  -- Lua 5.4 would close a fourth value after `for … in`.
+  firstThree = function(step, state, first) return step, state, first end,
+}
 
 local stringMetatable = metatableOf("")
 for event, operation in next, {
@@ -151,7 +180,9 @@ function base.tostring(...)
   return (host.base.tostring(...))
 end
 
-function base.next(fields, key) return next(contents[fields] or fields, key) end
+function base.next(fields, key)
+  return next(contents[fields] or fields, type(key) == "number" and math.tointeger(key) or key)
+end
 
 function base.rawget(fields, key) return rawget(contents[fields] or fields, key) end
 
@@ -178,6 +209,7 @@ end
 
 function base.setmetatable(fields, metatable)
   if contents[fields] then error(READ_ONLY, 2) end
+  hasMetatables = true
   local finalizer = type(metatable) == "table" and rawget(metatable, "__gc")
   if type(metatable) ~= "table" or finalizer == nil then return setmetatable(fields, metatable) end
 
@@ -257,6 +289,7 @@ end
 local redisConstants = {
   LOG_DEBUG = 0.0, LOG_VERBOSE = 1.0, LOG_NOTICE = 2.0, LOG_WARNING = 3.0,
   REDIS_VERSION = "7.2.0", REDIS_VERSION_NUM = 0x070200 + 0.0,
+  SERVER_NAME = "cluster", VALKEY_VERSION = "9.1.0", VALKEY_VERSION_NUM = 0x090100 + 0.0,
 }
 local replicationConstants = { REPL_NONE = 0.0, REPL_AOF = 1.0, REPL_SLAVE = 2.0, REPL_REPLICA = 2.0, REPL_ALL = 3.0 }
 
@@ -270,7 +303,9 @@ local libraries = {
   cjson = readOnly(merge(host.cjson, { null = null })),
   cmsgpack = readOnly(host.cmsgpack),
   redis = readOnly(merge(host.redis, redisConstants, replicationConstants)),
+  os = readOnly({ clock = os.clock }),
 }
+libraries.server = libraries.redis
 stringMetatable.__index = strings
 stringMetatable.__metatable = readOnly({ __index = libraries.string })
 
@@ -299,6 +334,7 @@ local libraryEnvironment, functionGlobals = newEnvironment()
 
 -- While a library loads, it sees nothing but the means to register its functions.
 local loadingGlobals = strict { redis = readOnly(strict(merge(host.registration, redisConstants, { log = host.redis.log }))) }
+loadingGlobals.server = loadingGlobals.redis
 
 local raiser = setmetatable({}, { __close = function()
   local problem = registry[errorSlot]
@@ -310,4 +346,4 @@ debug.sethook(host.base.tick, "", INSTRUCTIONS_PER_TICK)
 
 return raiser, string.format, contents, errorHandler, toText, modulo,
   scriptEnvironment, scriptGlobals, libraryEnvironment, loadingGlobals, functionGlobals, function(fields, key) return fields[key] end,
-  ordered, table.pack
+  ordered, table.pack, rare

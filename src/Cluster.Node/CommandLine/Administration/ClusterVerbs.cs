@@ -36,23 +36,23 @@ internal static class ClusterVerbs
     private static Command CreateDrain()
     {
         var node = Node();
-        var at = At();
+        var at = SharedOptions.At();
         var cancel = new Option<bool>("--cancel") { Description = "Cancels the drain. Rebalancing then moves replicas back to the node." };
         var command = new Command("drain",
             "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel };
         command.SetAction(async (parsed, cancellation) =>
         {
-            await using var client = await NodeClient.ConnectAsync(parsed.GetValue(at)!, cancellation).ConfigureAwait(false);
+            using var client = await AdminClient.OpenRespAsync(parsed.GetValue(at)!, "--at", cancellation).ConfigureAwait(false);
             string name = parsed.GetValue(node)!;
             var output = parsed.InvocationConfiguration.Output;
             string[] order = parsed.GetValue(cancel) ? ["CLUSTER", "DRAIN", name, "CANCEL"] : ["CLUSTER", "DRAIN", name];
-            output.WriteLine(await client.CallAsync(order, cancellation).ConfigureAwait(false));
+            output.WriteLine(client.Call(order));
             return parsed.GetValue(cancel) ? ExitCode.Ok : await WatchAsync(client, name, output, cancellation).ConfigureAwait(false);
         });
         return command;
     }
 
-    private static async Task<int> WatchAsync(NodeClient client, string name, TextWriter output, CancellationToken cancellation)
+    private static async Task<int> WatchAsync(RespChannel client, string name, TextWriter output, CancellationToken cancellation)
     {
         string last = "";
         long since = 0;
@@ -61,7 +61,7 @@ internal static class ClusterVerbs
         {
             do
             {
-                string text = await client.CallAsync(["CLUSTER", "PLACEMENT", name], cancellation).ConfigureAwait(false);
+                string text = client.Call(["CLUSTER", "PLACEMENT", name]);
                 string line = text.Split('\n', 2)[0].TrimEnd();
                 if (line == last)
                 {
@@ -106,13 +106,12 @@ internal static class ClusterVerbs
 
     private static Command Simple(string verb, string description, Argument<string>? node, params string[] order)
     {
-        var at = At();
+        var at = SharedOptions.At();
         var command = new Command(verb, description) { at };
         command.SetAction(async (parsed, cancellation) =>
         {
-            await using var client = await NodeClient.ConnectAsync(parsed.GetValue(at)!, cancellation).ConfigureAwait(false);
-            string reply = await client.CallAsync(node is null ? order : [.. order, parsed.GetValue(node)!], cancellation)
-                .ConfigureAwait(false);
+            using var client = await AdminClient.OpenRespAsync(parsed.GetValue(at)!, "--at", cancellation).ConfigureAwait(false);
+            string reply = client.Call(node is null ? order : [.. order, parsed.GetValue(node)!]);
             parsed.InvocationConfiguration.Output.WriteLine(reply.TrimEnd());
             return ExitCode.Ok;
         });
@@ -120,12 +119,4 @@ internal static class ClusterVerbs
     }
 
     private static Argument<string> Node() => new("NODE") { Description = "Name or id of the node." };
-
-    private static Option<string> At() => new("--at")
-    {
-        Description = "Client address of any running node; prefix it with tls:// for TLS. "
-            + $"The password is read from {ClientConnection.PasswordVariable}.",
-        HelpName = "HOST:PORT",
-        DefaultValueFactory = _ => "127.0.0.1:7379",
-    };
 }

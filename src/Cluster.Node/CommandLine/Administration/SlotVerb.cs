@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Cluster.Node.Http;
 
 namespace Cluster.Node.CommandLine;
@@ -24,29 +23,20 @@ internal static class SlotVerb
         return command;
     }
 
-    private static Option<string> Node() => new("--http")
-    {
-        Description = "HTTP address of any node of the cluster.",
-        HelpName = "HOST:PORT",
-        DefaultValueFactory = _ => "127.0.0.1:8379",
-    };
-
     private static Option<int?> Shard() => new("--shard") { Description = "Shard number. Default: all shards.", HelpName = "N" };
 
     private static Argument<string> Name() => new("name") { Description = "Slot name: 1 to 64 characters from a-z, 0-9, '.', '_', '-'." };
 
     private static Command List()
     {
-        var (node, json) = (Node(), SharedOptions.Json());
+        var (node, json) = (SharedOptions.Http(), SharedOptions.Json());
         var command = new Command("list", "Lists all slots, as reported by the shard leaders.") { node, json };
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var document = await AskAsync(HttpMethod.Get, parsed.GetValue(node)!, SlotsEndpoint.Path, cancellation)
-                .ConfigureAwait(false);
+            var list = await AskAsync<SlotList>(HttpMethod.Get, parsed.GetValue(node)!, "", cancellation).ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(json))
-                await output.WriteLineAsync(JsonSerializer.Serialize(document.RootElement, JsonText.Indented)).ConfigureAwait(false);
-            else Table(output, document.RootElement);
+            if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(list));
+            else TextTable.Write(output, [Header, .. list.Shards.SelectMany(shard => shard.Slots, CellsOf)]);
             return ExitCode.Ok;
         });
         return command;
@@ -54,7 +44,7 @@ internal static class SlotVerb
 
     private static Command Make()
     {
-        var (node, shard, name) = (Node(), Shard(), Name());
+        var (node, shard, name) = (SharedOptions.Http(), Shard(), Name());
         var kind = new Option<string>("--kind")
         {
             Description = "What the slot is for.",
@@ -88,7 +78,7 @@ internal static class SlotVerb
 
     private static Command Advance()
     {
-        var (node, name) = (Node(), Name());
+        var (node, name) = (SharedOptions.Http(), Name());
         var shard = new Option<int>("--shard") { Description = "Shard number.", HelpName = "N", Required = true };
         var through = new Argument<long>("lsn") { Description = "The last record that the slot's consumer no longer needs." };
         var command = new Command("advance", "Releases a slot's records up to an LSN.") { name, through, node, shard };
@@ -100,7 +90,7 @@ internal static class SlotVerb
 
     private static Command Drop()
     {
-        var (node, shard, name) = (Node(), Shard(), Name());
+        var (node, shard, name) = (SharedOptions.Http(), Shard(), Name());
         var command = new Command("drop", "Removes a slot and releases the log that it retained. Safe to repeat.") { name, node, shard };
         command.SetAction((parsed, cancellation) => ChangeAsync(parsed, HttpMethod.Delete, parsed.GetValue(node)!, parsed.GetValue(name)!,
             cancellation, ("shard", parsed.GetValue(shard))));
@@ -109,7 +99,7 @@ internal static class SlotVerb
 
     private static Command Limits()
     {
-        var node = Node();
+        var node = SharedOptions.Http();
         var bytes = new Option<long>("--max-bytes")
         {
             Description = "Bytes of log that a slot may retain before it is invalidated; 0: no limit.",
@@ -138,7 +128,7 @@ internal static class SlotVerb
 
     private static Command History()
     {
-        var node = Node();
+        var node = SharedOptions.Http();
         var command = new Command("history", "Shows the node's slot limits and the slot events that it recorded as leader.") { node };
         command.SetAction((parsed, cancellation) =>
             SettingsAsync(parsed, HttpMethod.Get, parsed.GetValue(node)!, "view=history", withHistory: true, cancellation));
@@ -148,116 +138,59 @@ internal static class SlotVerb
     private static async Task<int> SettingsAsync(
         ParseResult parsed, HttpMethod method, string node, string query, bool withHistory, CancellationToken cancellation)
     {
-        using var document = await AskAsync(method, node, $"{SlotsEndpoint.Path}?{query}", cancellation).ConfigureAwait(false);
-        var (output, root) = (parsed.InvocationConfiguration.Output, document.RootElement);
-        if (root.TryGetProperty("error", out var error))
+        var output = parsed.InvocationConfiguration.Output;
+        try
         {
-            await parsed.InvocationConfiguration.Error.WriteLineAsync($"cluster: {error.GetString()}").ConfigureAwait(false);
+            var known = await AskAsync<SlotHistoryDocument>(method, node, $"?{query}", cancellation).ConfigureAwait(false);
+            foreach (var one in withHistory ? known.History : [])
+            {
+                output.WriteLine($"{one.Time:u}  shard {one.Shard}  {one.Slot}  {WithCause(one.Event, one.Cause)}, "
+                    + $"from LSN {one.RestartLsn}, {Megabytes(one.RetainedBytes)}");
+            }
+
+            output.WriteLine(
+                $"default slot limits: {known.MaxBytes} bytes, {known.MaxRecords} records, {known.MaxIdleSeconds} s idle (0: no limit)");
+            return ExitCode.Ok;
+        }
+        catch (ApiErrorException e)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine($"cluster: {e.Message}");
             return ExitCode.Failed;
         }
-
-        foreach (var happened in withHistory ? root.GetProperty("history").EnumerateArray().ToArray() : [])
-        {
-            string cause = happened.TryGetProperty("cause", out var why) ? $" ({why.GetString()})" : "";
-            await output.WriteLineAsync(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{happened.GetProperty("time").GetDateTime():u}  shard {happened.GetProperty("shard").GetInt32()}  "
-                + $"{happened.GetProperty("slot").GetString()}  {happened.GetProperty("event").GetString()}{cause}, "
-                + $"from LSN {happened.GetProperty("restartLsn").GetInt64()}, "
-                + $"{Megabytes(happened.GetProperty("retainedBytes").GetInt64())}")).ConfigureAwait(false);
-        }
-
-        await output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture,
-            $"default slot limits: {root.GetProperty("maxBytes").GetInt64()} bytes, {root.GetProperty("maxRecords").GetInt64()} records, "
-            + $"{root.GetProperty("maxIdleSeconds").GetInt64()} s idle (0: no limit)")).ConfigureAwait(false);
-        return ExitCode.Ok;
     }
 
     private static async Task<int> ChangeAsync(
         ParseResult parsed, HttpMethod method, string node, string name, CancellationToken cancellation,
         params (string Name, object? Value)[] query)
     {
-        string text = string.Join('&', query.Where(static part => part.Value is not null).Select(static part =>
-            string.Create(CultureInfo.InvariantCulture, $"{part.Name}={part.Value}")));
-        using var document = await AskAsync(method, node, $"{SlotsEndpoint.Path}/{Uri.EscapeDataString(name)}?{text}", cancellation)
-            .ConfigureAwait(false);
+        // A drop is idempotent, so its reply does not say whether there was a slot.
+        var before = method == HttpMethod.Delete
+            ? (await AskAsync<SlotList>(HttpMethod.Get, node, "", cancellation).ConfigureAwait(false)).Shards
+            : [];
+        string text = string.Join('&', query.Where(part => part.Value is not null).Select(part => $"{part.Name}={part.Value}"));
+        var done = await AskAsync<SlotOutcome>(method, node, $"/{Uri.EscapeDataString(name)}?{text}", cancellation).ConfigureAwait(false);
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
-        if (document.RootElement.TryGetProperty("error", out var error))
+        foreach (var (shard, error, restart) in done.Shards)
         {
-            await errors.WriteLineAsync($"cluster: {error.GetString()}").ConfigureAwait(false);
-            return ExitCode.Refused;
+            bool wasAbsent = before.Any(row => row.Shard == shard && row.View == "leader" && row.Slots.All(slot => slot.Name != name));
+            if (error is not null) errors.WriteLine($"shard {shard}: {error}");
+            else if (restart is not null) output.WriteLine($"shard {shard}: {name} holds the log from LSN {restart} on");
+            else output.WriteLine(wasAbsent ? $"shard {shard}: there is no {name}" : $"shard {shard}: {name} is dropped");
         }
 
-        bool all = true;
-        foreach (var shard in document.RootElement.GetProperty("shards").EnumerateArray())
-        {
-            int number = shard.GetProperty("shard").GetInt32();
-            all &= !shard.TryGetProperty("error", out var refusal);
-            if (refusal.ValueKind == JsonValueKind.String)
-                await errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: {refusal.GetString()}"))
-                    .ConfigureAwait(false);
-            else if (shard.TryGetProperty("restartLsn", out var restart))
-                await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
-                    $"shard {number}: {name} holds the log from LSN {restart.GetInt64()} on")).ConfigureAwait(false);
-            else await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"shard {number}: there is no {name}"))
-                .ConfigureAwait(false);
-        }
-
-        return all ? ExitCode.Ok : ExitCode.Failed;
+        return done.Shards.All(row => row.Error is null) ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private static async Task<JsonDocument> AskAsync(HttpMethod method, string node, string path, CancellationToken cancellation)
-    {
-        using var client = OperatorHttp.NewClient(Patience);
-        try
-        {
-            using var request = new HttpRequestMessage(method, OperatorHttp.UrlOf(node) + path);
-            using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
-            using var content = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
-            return await JsonDocument.ParseAsync(content, cancellationToken: cancellation).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is HttpRequestException or JsonException
-            || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
-        {
-            throw new NodeRefusedException($"no node answers at {OperatorHttp.UrlOf(node)}: {e.Message}. "
-                + "Specify a running node with --http HOST:PORT (see http= in its ready line)");
-        }
-    }
+    private static Task<T> AskAsync<T>(HttpMethod method, string node, string rest, CancellationToken cancellation) =>
+        AdminClient.AskAsync<T>(AdminClient.UrlOf(node), method, SlotsEndpoint.Path + rest, Patience, cancellation);
 
-    private static void Table(TextWriter output, JsonElement root)
-    {
-        var rows = new List<string[]> { Header };
-        foreach (var shard in root.GetProperty("shards").EnumerateArray())
-        {
-            foreach (var slot in shard.GetProperty("slots").EnumerateArray())
-            {
-                string name = slot.TryGetProperty("node", out var replica)
-                    ? $"replica of {replica.GetString()}"
-                    : slot.GetProperty("name").GetString()!;
-                string state = slot.GetProperty("state").GetString()!;
-                if (slot.TryGetProperty("lostBecause", out var cause)) state += $" ({cause.GetString()})";
-                var left = slot.GetProperty("bytesBeforeLoss");
-                rows.Add(
-                [
-                    shard.GetProperty("shard").GetRawText(), name, slot.GetProperty("kind").GetString()!, state,
-                    slot.GetProperty("restartLsn").GetRawText(),
-                    Megabytes(slot.GetProperty("retainedBytes").GetInt64()),
-                    left.ValueKind == JsonValueKind.Null ? "-" : Megabytes(left.GetInt64()),
-                    slot.GetProperty("lastSeen").GetDateTime().ToString("u", CultureInfo.InvariantCulture),
-                ]);
-            }
-        }
+    private static string[] CellsOf(SlotList.ShardRow shard, SlotList.SlotRow slot) =>
+    [
+        $"{shard.Shard}", slot.Node is null ? slot.Name : $"replica of {slot.Node}", slot.Kind, WithCause(slot.State, slot.LostBecause),
+        $"{slot.RestartLsn}", Megabytes(slot.RetainedBytes), slot.BytesBeforeLoss is { } left ? Megabytes(left) : "-", $"{slot.LastSeen:u}",
+    ];
 
-        var widths = Header.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
-        foreach (var row in rows)
-            output.WriteLine(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
-    }
+    private static string WithCause(string text, string? cause) => cause is null ? text : $"{text} ({cause})";
 
     private static string Megabytes(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e6:F1} MB");
-
-    private static class JsonText
-    {
-        public static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-    }
 }

@@ -24,11 +24,5 @@ internal static class StatusText
             node.Name, node.Status, node.Resp, node.Http, $"{node.Replicas}", $"{node.Leads}",
         }));
 
-    private static void WriteTable(TextWriter to, string[] header, IEnumerable<string[]> body)
-    {
-        string[][] rows = [header, .. body];
-        int[] widths = [.. header.Select((_, column) => rows.Max(row => row[column].Length))];
-        foreach (string[] row in rows)
-            to.WriteLine(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
-    }
+    private static void WriteTable(TextWriter to, string[] header, IEnumerable<string[]> body) => TextTable.Write(to, [header, .. body]);
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Node.Hosting;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Restore;
@@ -77,7 +78,7 @@ internal sealed class ArchiveArguments
         Func<OpenArchive, CancellationToken, Task<int>> action)
     {
         var errors = parsed.InvocationConfiguration.Error;
-        using var signals = new InterruptSignals(cancellation);
+        using var signals = new StopSignals(cancellation);
         try
         {
             var address = StoreAddress.Parse(parsed.GetValue(_from)!);

@@ -1,11 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Node.BucketCluster;
+using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Node.CommandLine.Archive;
 
@@ -24,48 +27,47 @@ internal static class ArchiveFindVerb
         var bucket = new Option<string?>("--bucket") { Description = "Prints every deletion of this document bucket.", HelpName = "NAME" };
         var commandName = new Option<string?>("--command")
         {
-            Description = "Prints every use of this command. Only FLUSHALL is supported.",
+            Description = "FLUSHALL or FLUSHDB prints each flush of the database, and SWAPDB each swap.",
             HelpName = "NAME",
         };
         var since = new Option<string?>("--since") { Description = "Ignores changes before this time.", HelpName = "T" };
         var until = new Option<string?>("--until") { Description = "Ignores changes after this time.", HelpName = "T" };
+        var database = SharedOptions.Database("The database of the key or command (default 0).");
         var json = SharedOptions.Json();
         var command = new Command("find", "Finds the time, shard and record of a key's changes or of a FLUSHALL, so that you can restore "
-            + "to just before.") { key, bucket, commandName, since, until, json };
+            + "to just before.") { key, bucket, commandName, database, since, until, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
             string? bucketName = parsed.GetValue(bucket);
             string? name = parsed.GetValue(key) ?? bucketName;
             string? what = parsed.GetValue(commandName);
+            bool wantsSwaps = "SWAPDB".Equals(what, StringComparison.OrdinalIgnoreCase);
             if (new[] { key, bucket, commandName }.Count(option => parsed.GetValue(option) is not null) != 1)
                 throw new NodeRefusedException("specify either --key K or --command FLUSHALL or --bucket NAME");
-            if (what is not null && !what.Equals("FLUSHALL", StringComparison.OrdinalIgnoreCase))
-                throw new NodeRefusedException($"--command: only FLUSHALL can be searched for, not {what}; use --key to search for a key");
+            if (what?.ToUpperInvariant() is not (null or "FLUSHALL" or "FLUSHDB" or "SWAPDB"))
+                throw new NodeRefusedException(
+                    $"--command: only FLUSHALL, FLUSHDB and SWAPDB can be searched for, not {what}; use --key to search for a key");
+            if (bucketName is not null && parsed.GetValue(database) is not null)
+                throw new NodeRefusedException("--db: a bucket is in no database");
             long from = parsed.GetValue(since) is { } after ? RestoreTime.Parse(after) : long.MinValue;
             long through = parsed.GetValue(until) is { } before ? RestoreTime.Parse(before) : long.MaxValue;
             return source.RunAsync(parsed, "nothing was changed", cancellation, async (archive, token) =>
             {
                 var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
-
-                // Lists again if the leases of a running cluster are ahead of the listing.
                 var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
-                var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, token).ConfigureAwait(false);
-                var missing = latest.Lacking.Where(
-                    static item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed)
-                    .Select(static item => $"{item.Name}: {item.Text}").ToList();
-                var search = new ArchiveSearch(archive.Store, planning.Catalog, archive.Identities, archive.Retries)
-                    { From = from, Through = through, Ends = catalog.KnownEnds() };
+                int number = parsed.GetValue(database) ?? 0;
                 byte[]? bytes = name is null ? null : Encoding.UTF8.GetBytes(name);
                 var changes = new List<ArchivedChange>();
-                foreach (int shard in ShardsOf(catalog, bytes))
-                {
-                    var wanted = bytes is null ? null : (ReadOnlyMemory<byte>?)bytes;
-                    if (bucketName is not null) wanted = BucketLog.DeletionKey(bucketName);
-                    missing.AddRange((await search.RunAsync(shard, wanted, changes.Add, token).ConfigureAwait(false)).Select(Describe));
-                }
+                var missing = await ChangeSearch.RunAsync(
+                    planning,
+                    listed => new(archive.Store, listed, archive.Identities, archive.Retries)
+                        { From = from, Through = through, Ends = catalog.KnownEnds(), Database = number },
+                    ShardsOf(catalog, number, bytes), bucketName is null ? bytes : BucketLog.DeletionKey(bucketName), changes.Add, token)
+                    .ConfigureAwait(false);
 
                 if (bucketName is not null) changes = DeletionsOf(changes);
+                if (what is not null) changes.RemoveAll(change => (change.Kind == ArchivedChangeKind.Swap) != wantsSwaps);
 
                 // The changes of one key are already in log order.
                 if (bytes is null || catalog.Info is null) changes = [.. changes.OrderBy(static change => (change.Time, change.Lsn.Value))];
@@ -83,16 +85,12 @@ internal static class ArchiveFindVerb
     private static List<ArchivedChange> DeletionsOf(List<ArchivedChange> ofMark) =>
         [.. from change in ofMark where change.Kind == ArchivedChangeKind.Set select change with { Kind = ArchivedChangeKind.Delete }];
 
-    private static string TypeOf(ArchivedChange change) => KeyTags.NameOf(KeyTags.TypeOf(change.Tag));
+    private static bool IsFlush(ArchivedChange change) => change.Kind is ArchivedChangeKind.FlushAll or ArchivedChangeKind.FlushDatabase;
 
-    private static string Describe(UnsearchedRecords records) => records.Last.IsNone
-        ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
-        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or follow a gap";
-
-    private static IEnumerable<int> ShardsOf(ArchiveCatalog catalog, byte[]? key)
+    private static IEnumerable<int> ShardsOf(ArchiveCatalog catalog, int database, byte[]? key)
     {
-        var data = catalog.RequiredShards.Where(static shard => shard >= 0);
-        return key is null || catalog.Info is not { } info ? data : [HashSlot.ToShard(HashSlot.Of(key), info.ShardCount)];
+        var data = catalog.RequiredShards.Where(shard => shard >= 0 && Databases.IsIn(database, shard));
+        return key is null || catalog.Info is not { } info ? data : [Databases.ShardOf(database, key, info.ShardCount)];
     }
 
     /// <summary>
@@ -105,7 +103,7 @@ internal static class ArchiveFindVerb
     {
         int first = changes.Count - 1;
         var shards = new HashSet<int> { changes[first].Shard };
-        while (changes[first].Kind == ArchivedChangeKind.FlushAll && first > 0 && changes[first - 1].Kind == ArchivedChangeKind.FlushAll
+        while (IsFlush(changes[first]) && first > 0 && IsFlush(changes[first - 1])
             && changes[^1].Time - changes[first - 1].Time <= OneFlushMicros && shards.Add(changes[first - 1].Shard)) first--;
         return changes[first].Time - 1;
     }
@@ -127,12 +125,12 @@ internal static class ArchiveFindVerb
         {
             string what = change.Kind switch
             {
-                ArchivedChangeKind.Set when change.Tag != 0 => $"changed, a {TypeOf(change)}",
+                ArchivedChangeKind.Set when change.Tag != 0 => $"changed, a {ChangeSearch.TypeOf(change)}",
                 ArchivedChangeKind.Set => string.Create(CultureInfo.InvariantCulture, $"set, {change.ValueBytes} bytes"),
                 ArchivedChangeKind.Delete => deleted,
-                _ => "FLUSHALL",
+                _ => ChangeSearch.NameOf(change.Kind).ToUpperInvariant(),
             };
-            if (change.ExpiresAt != 0) what += $", expires {RestorePlanner.Moment(change.ExpiresAt)}";
+            if (change.ExpiresAt != 0) what += $", expires {RestorePlanner.Moment(HeldExpiry.Release(change.ExpiresAt))}";
             if (change.Earliest is not null) what += " (then or earlier: a wrong clock stamped it)";
             output.WriteLine($"{RestorePlanner.Moment(change.Time)}  {ArchiveNames.Shard(change.Shard)}  record {change.Lsn}  {what}");
         }
@@ -149,27 +147,15 @@ internal static class ArchiveFindVerb
         output.WriteLine($"to restore the state before the last change: cluster archive restore --time {target} …");
     }
 
-    private static string Json(List<ArchivedChange> changes, List<string> missing) => JsonOutput.Write(writer =>
-    {
-        writer.WriteStartArray("notSearched");
-        foreach (string text in missing) writer.WriteStringValue(text);
-        writer.WriteEndArray();
-        writer.WriteStartArray("changes");
-        foreach (var change in changes)
-        {
-            writer.WriteStartObject();
-            writer.WriteNumber("time", change.Time);
-            if (change.Earliest is { } earliest) writer.WriteNumber("earliest", earliest);
-            writer.WriteNumber("shard", change.Shard);
-            writer.WriteNumber("lsn", change.Lsn.Value);
-            writer.WriteString(
-                "change", change.Kind switch { ArchivedChangeKind.Set => "set", ArchivedChangeKind.Delete => "delete", _ => "flushall" });
-            if (change.Tag != 0) writer.WriteString("type", TypeOf(change));
-            else if (change.Kind == ArchivedChangeKind.Set) writer.WriteNumber("valueBytes", change.ValueBytes);
-            if (change.ExpiresAt != 0) writer.WriteNumber("expiresAt", change.ExpiresAt);
-            writer.WriteEndObject();
-        }
+    private static string Json(List<ArchivedChange> changes, List<string> missing) =>
+        ApiJson.Indented(new { notSearched = missing, changes = changes.Select(RowOf) });
 
-        writer.WriteEndArray();
-    });
+    private static ChangeRow RowOf(ArchivedChange change) => new(
+        change.Time, change.Earliest, change.Shard, change.Lsn.Value, ChangeSearch.NameOf(change.Kind),
+        change.Tag != 0 ? ChangeSearch.TypeOf(change) : null, change is { Tag: 0, Kind: ArchivedChangeKind.Set } ? change.ValueBytes : null,
+        change.ExpiresAt != 0 ? HeldExpiry.Release(change.ExpiresAt) : null);
+
+    private sealed record ChangeRow(
+        long Time, [Optional] long? Earliest, int Shard, long Lsn, string Change,
+        string? Type = null, long? ValueBytes = null, long? ExpiresAt = null);
 }

@@ -21,7 +21,7 @@ internal static class ArchiveListVerb
         {
             var points = await RestorePoints.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(json)) output.WriteLine(JsonOutput.Write(writer => RestorePointsJson.Write(writer, points)));
+            if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(PointsDocument.Of(points)));
             else Write(points, output);
             return ExitCode.Ok;
         }));

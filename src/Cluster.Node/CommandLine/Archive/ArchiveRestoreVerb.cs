@@ -58,14 +58,15 @@ internal static class ArchiveRestoreVerb
         };
         var into = new Option<string?>("--into")
         {
-            Description = $"Writes the keys to a running cluster, using the password in {ClientConnection.PasswordVariable}. "
+            Description = $"Writes the keys to a running cluster, using the password in {AdminClient.PasswordVariable}. "
                 + "--to is then a temporary folder.",
             HelpName = "HOST:PORT",
         };
         var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys." };
+        var database = SharedOptions.Database("With --into: the database of the keys (default 0).");
         var json = SharedOptions.Json();
         var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
-            { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, json };
+            { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, database, json };
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
@@ -82,7 +83,7 @@ internal static class ArchiveRestoreVerb
                     var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
                     var plan = await planning.PlanAsync(request, token).ConfigureAwait(false);
                     output.WriteLine(parsed.GetValue(json)
-                        ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, plan, planning.Damage))
+                        ? ApiJson.Indented(PlanDocument.Of(request, plan, planning.Damage))
                         : RestorePlanText.Of(request, plan, planning.Damage));
                     return plan.IsPossible && (plan.Lacking.Count == 0 || parsed.GetValue(acceptGap)) ? ExitCode.Ok : ExitCode.Failed;
                 });
@@ -93,12 +94,14 @@ internal static class ArchiveRestoreVerb
                 string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException(
                     "--into requires --keys PATTERN; '*' matches all keys");
                 return source.RestoreAsync(
-                    parsed, request, "the keys written so far remain", cancellation, (archive, token) => KeyRestore.RunAsync(
-                    archive, request, pattern, address, parsed.GetValue(missing), folder, parsed.GetValue(keepExpired),
-                    parsed.GetValue(acceptGap), output, parsed.InvocationConfiguration.Error, token));
+                    parsed, request, "the keys written so far remain", cancellation, async (archive, token) => await KeyRestore.RunAsync(
+                    archive, request, pattern, await AdminClient.FindClientPortAsync(address, "--into", token).ConfigureAwait(false),
+                    parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output,
+                    parsed.InvocationConfiguration.Error, token, parsed.GetValue(database) ?? 0).ConfigureAwait(false));
             }
 
             if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys requires --into HOST:PORT");
+            if (parsed.GetValue(database) is not null) throw new NodeRefusedException("--db requires --into: a folder gets all databases");
             if (folder is null) throw new NodeRefusedException("--to is missing: name a new folder, or add --dry-run");
             return source.RestoreAsync(parsed, request, "run the same command again to resume", cancellation, async (archive, token) =>
             {
@@ -111,7 +114,7 @@ internal static class ArchiveRestoreVerb
                 progress.Dispose();
                 var took = TimeProvider.System.GetElapsedTime(began);
                 output.WriteLine(parsed.GetValue(json)
-                    ? JsonOutput.Write(writer => RestorePlanJson.Write(writer, request, report))
+                    ? Json(request, report)
                     : Describe(request, report, Path.GetFullPath(folder), took));
                 return ExitCode.Ok;
             });
@@ -132,6 +135,7 @@ internal static class ArchiveRestoreVerb
         Identities = archive.Identities,
         Retries = archive.Retries,
         KeepExpired = keepExpired,
+        PersistFields = Actors.Shards.RestoredFields.Persist,
         AcceptGap = acceptGap,
         Progress = (done, total) => progress.Show("restore", done, total),
     };
@@ -149,4 +153,15 @@ internal static class ArchiveRestoreVerb
         text.Write($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
         return text.ToString();
     }
+
+    private static string Json(RestoreRequest request, RestoreReport report) => ApiJson.Indented(new
+    {
+        request = request.ToString(),
+        cluster = report.Cluster.Cluster,
+        node = report.Cluster.Node,
+        bytes = report.StoredBytes,
+        shards = report.Shards.Select(shard => new { shard = shard.Shard, lsn = shard.Last.Value }),
+        lacking = PlanDocument.LinesOf(report.Lacking),
+        damage = PlanDocument.LinesOf(report.Damage),
+    });
 }

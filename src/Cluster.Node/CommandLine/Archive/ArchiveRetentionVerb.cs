@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Cluster.Node.Http;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
 
@@ -71,15 +72,11 @@ internal static class ArchiveRetentionVerb
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{plan.Deletions.Count} objects, {plan.Bytes >> 20} MiB"));
     }
 
-    private static string Json(RetentionPlan plan, bool dryRun) => JsonOutput.Write(writer =>
+    private static string Json(RetentionPlan plan, bool dryRun) => ApiJson.Indented(new
     {
-        writer.WriteBoolean("dryRun", dryRun);
-        writer.WriteNumber("bytes", plan.Bytes);
-        writer.WriteStartArray("deletedGenerations");
-        foreach (var root in plan.Generations) writer.WriteNumberValue(root.Generation);
-        writer.WriteEndArray();
-        writer.WriteStartArray("deleted");
-        foreach (var value in plan.Deletions) writer.WriteStringValue(value.Name);
-        writer.WriteEndArray();
+        dryRun,
+        bytes = plan.Bytes,
+        deletedGenerations = plan.Generations.Select(root => root.Generation),
+        deleted = plan.Deletions.Select(value => value.Name),
     });
 }

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Globalization;
-using System.Text.Json;
 using Cluster.Node.Http;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Layout;
@@ -24,159 +22,93 @@ internal static class ArchiveStatusVerb
 
     private static Command Create(string name, string description, bool order)
     {
-        var http = new Option<string>("--http")
-        {
-            Description = "HTTP address of any node.",
-            HelpName = "HOST:PORT",
-            DefaultValueFactory = _ => "127.0.0.1:8379",
-        };
-        var json = SharedOptions.Json();
+        var (http, json) = (SharedOptions.Http(), SharedOptions.Json());
         var command = new Command(name, description) { http, json };
         command.SetAction(async (parsed, cancellation) =>
         {
-            var output = parsed.InvocationConfiguration.Output;
-            byte[] answer;
+            var (output, url) = (parsed.InvocationConfiguration.Output, AdminClient.UrlOf(parsed.GetValue(http)!));
             try
             {
-                string address = parsed.GetValue(http)!;
-                answer = await (order ? OrderAsync(address, cancellation) : AskAsync(address, order: false, cancellation))
-                    .ConfigureAwait(false);
+                var status = await (order ? OrderAsync(url, cancellation) : AskAsync(url, order, cancellation)).ConfigureAwait(false);
+                if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(status));
+                else Write(status, output);
+                if (!order) return status.Nodes.All(node => node.State == "archiving") ? ExitCode.Ok : ExitCode.Failed;
+                if (!IsEveryShardReady(status))
+                    return Fail("not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader");
+                if (!parsed.GetValue(json))
+                    output.WriteLine("\nsnapshots are requested; `cluster archive status` shows their times once they are done");
+                return ExitCode.Ok;
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
             {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(
-                    $"cluster: no node answers at {parsed.GetValue(http)} (--http HOST:PORT): {e.Message}").ConfigureAwait(false);
-                return ExitCode.Failed;
+                return Fail(e.Message);
             }
 
-            using var document = JsonDocument.Parse(answer);
-            if (parsed.GetValue(json)) output.WriteLine(JsonSerializer.Serialize(document.RootElement, Indented));
-            else Write(document.RootElement, output);
-            if (order && !IsEveryShardReady(document.RootElement))
+            int Fail(string cause)
             {
-                const string Line =
-                    "cluster: not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader";
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(Line).ConfigureAwait(false);
+                parsed.InvocationConfiguration.Error.WriteLine($"cluster: {cause}");
                 return ExitCode.Failed;
             }
-
-            if (order && !parsed.GetValue(json))
-                output.WriteLine("\nsnapshots are requested; `cluster archive status` shows their times once they are done");
-            bool isWell = document.RootElement.GetProperty("nodes")
-                .EnumerateArray()
-                .All(static node => node.GetProperty("state").GetString() == "archiving");
-            return isWell || order ? ExitCode.Ok : ExitCode.Failed;
         });
         return command;
     }
-
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, NewLine = "\n" };
 
     /// <summary>The archived position of each shard, as reported by its leader.</summary>
     /// <exception cref="NodeRefusedException">The node is unreachable, or no shard leader replies.</exception>
     public static async Task<IReadOnlyList<ArchiveHead>> HeadsAsync(string address, CancellationToken cancellation)
     {
-        byte[] answer;
-        try
-        {
-            answer = await AskAsync(address, order: false, cancellation).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is HttpRequestException
-            || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
-        {
-            throw new NodeRefusedException($"--http: no node answers at {address}: {e.Message}");
-        }
-
-        using var document = JsonDocument.Parse(answer);
-        var heads = new List<ArchiveHead>();
-        foreach (var shard in ShardsOf(document.RootElement).Select(static item => item.Shard))
-        {
-            long lsn = shard.GetProperty("archivedLsn").GetInt64();
-            if (lsn > 0 && shard.TryGetProperty("archivedDigest", out var digest))
-                heads.Add(new ArchiveHead(shard.GetProperty("shard").GetInt32(), new Lsn(lsn), Convert.ToUInt64(digest.GetString(), 16)));
-        }
-
-        return heads.Count > 0
-            ? heads
-            : throw new NodeRefusedException(
-                $"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
+        var status = await AskAsync(AdminClient.UrlOf(address), order: false, cancellation).ConfigureAwait(false);
+        var heads = status.Nodes.SelectMany(node => node.Shards ?? [])
+            .Where(shard => shard is { ArchivedLsn: > 0, ArchivedDigest: not null })
+            .Select(shard => new ArchiveHead(shard.Shard, new Lsn(shard.ArchivedLsn), Convert.ToUInt64(shard.ArchivedDigest, 16))).ToList();
+        return heads.Count > 0 ? heads : throw new NodeRefusedException(
+            $"--http: no node of the cluster at {address} archives a shard: see `cluster archive status --http {address}`");
     }
 
     /// <summary>The request also makes a failing archiver retry. It is repeated once the remaining shards are ready.</summary>
-    private static async Task<byte[]> OrderAsync(string address, CancellationToken cancellation)
+    private static async Task<ArchiveDocument> OrderAsync(Uri url, CancellationToken cancellation)
     {
         long begun = Stopwatch.GetTimestamp();
         for (bool order = true; ;)
         {
-            byte[] answer = await AskAsync(address, order, cancellation).ConfigureAwait(false);
-            using var document = JsonDocument.Parse(answer);
-            bool isReady = IsEveryShardReady(document.RootElement);
-            bool isOff = document.RootElement.GetProperty("nodes").EnumerateArray().All(static node => StateOf(node) == "off");
-            if (isReady ? order : isOff || Stopwatch.GetElapsedTime(begun) > RecoveryPatience) return answer;
+            var status = await AskAsync(url, order, cancellation).ConfigureAwait(false);
+            bool isReady = IsEveryShardReady(status), isOff = status.Nodes.All(node => node.State == "off");
+            if (isReady ? order : isOff || Stopwatch.GetElapsedTime(begun) > RecoveryPatience) return status;
             order = isReady;
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
 
-    private static bool IsEveryShardReady(JsonElement root)
+    /// <summary>The count excludes the meta shard. An older node does not report it.</summary>
+    private static bool IsEveryShardReady(ArchiveDocument status) =>
+        status.Nodes.Where(node => node.State is "archiving" or "behind").SelectMany(node => node.Shards ?? [])
+            .Where(shard => shard.State != "looking").DistinctBy(shard => shard.Shard).Count() > (status.ShardCount ?? 1);
+
+    private static Task<ArchiveDocument> AskAsync(Uri url, bool order, CancellationToken cancellation)
     {
-        var ready = root.GetProperty("nodes").EnumerateArray()
-            .Where(static node => StateOf(node) is "archiving" or "behind")
-            .SelectMany(static node => node.GetProperty("shards").EnumerateArray())
-            .Where(static shard => StateOf(shard) != "looking")
-            .Select(static shard => shard.GetProperty("shard").GetInt32());
-        // The count excludes the meta shard. An older node does not report it.
-        return ready.Distinct().Count() > (root.TryGetProperty("shardCount", out var count) ? count.GetInt32() : 1);
+        var (method, path) = ArchiveGatherer.RouteOf(order);
+        return AdminClient.AskAsync<ArchiveDocument>(url, method, path, Patience, cancellation);
     }
 
-    private static string? StateOf(JsonElement element) => element.GetProperty("state").GetString();
-
-    private static IEnumerable<(string Node, JsonElement Shard)> ShardsOf(JsonElement root) => root.GetProperty("nodes").EnumerateArray()
-        .Where(static node => node.TryGetProperty("shards", out _))
-        .SelectMany(
-        static node => node.GetProperty("shards").EnumerateArray().Select(shard => (node.GetProperty("node").GetString()!, shard)));
-
-    private static async Task<byte[]> AskAsync(string address, bool order, CancellationToken cancellation)
+    private static void Write(ArchiveDocument status, TextWriter output)
     {
-        using var client = OperatorHttp.NewClient(Patience);
-        using var request = new HttpRequestMessage(
-            order ? HttpMethod.Post : HttpMethod.Get,
-            new Uri(OperatorHttp.UrlOf(address) + (order ? ArchiveGatherer.SnapshotPath : ArchiveGatherer.StatusPath)));
-        using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
-        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
-    }
-
-    private static void Write(JsonElement root, TextWriter output)
-    {
-        foreach (var node in root.GetProperty("nodes").EnumerateArray())
+        foreach (var node in status.Nodes)
         {
-            string address = node.TryGetProperty("address", out var reported) && reported.GetString() is { } text ? $" to {text}" : "";
-            output.WriteLine($"{node.GetProperty("node").GetString()}: {node.GetProperty("state").GetString()}{address}");
-            if (node.TryGetProperty("uploadBytesPerSecond", out var speed))
-                output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  upload speed: {speed.GetInt64() / 1000.0:N0} kB/s"));
-            if (!node.TryGetProperty("problems", out var problems)) continue;
-            foreach (var problem in problems.EnumerateArray()) output.WriteLine($"  PROBLEM: {problem.GetString()}");
+            output.WriteLine($"{node.Node}: {node.State}{(node.Address is null ? "" : $" to {node.Address}")}");
+            if (node.UploadBytesPerSecond is { } speed) output.WriteLine($"  upload speed: {speed / 1000.0:N0} kB/s");
+            foreach (string problem in node.Problems ?? []) output.WriteLine($"  PROBLEM: {problem}");
         }
 
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} "
             + $"{"whole files",12} newest snapshot");
-        foreach (var (node, shard) in ShardsOf(root).OrderBy(static item => item.Shard.GetProperty("shard").GetInt32()))
-            Write(node, shard, output);
-    }
-
-    private static void Write(string node, JsonElement shard, TextWriter output)
-    {
-        long snapshot = shard.GetProperty("newestSnapshot").GetInt64();
-        string made = snapshot == 0
-            ? "none"
-            : DateTime.UnixEpoch.AddMicroseconds(snapshot).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + "Z";
-        output.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{shard.GetProperty("name").GetString(),-10} {node,-12} {shard.GetProperty("state").GetString(),-15} "
-            + $"{shard.GetProperty("archivedLsn").GetInt64(),12} {shard.GetProperty("gapRecords").GetInt64(),10} "
-            + $"{shard.GetProperty("gapBytes").GetInt64() / 1048576.0,8:F1} {shard.GetProperty("gapSeconds").GetDouble(),8:F1} "
-            + $"{shard.GetProperty("segmentsLsn").GetInt64(),12} {made}"));
-        if (shard.GetProperty("problem").GetString() is { } problem) output.WriteLine($"  PROBLEM: {problem}");
+        var rows = from node in status.Nodes from shard in node.Shards ?? [] orderby shard.Shard select (node.Node, shard);
+        foreach (var (node, shard) in rows)
+        {
+            string made = shard.NewestSnapshot == 0 ? "none" : $"{DateTime.UnixEpoch.AddMicroseconds(shard.NewestSnapshot):u}";
+            output.WriteLine($"{shard.Name,-10} {node,-12} {shard.State,-15} {shard.ArchivedLsn,12} {shard.GapRecords,10} "
+                + $"{shard.GapBytes / 1048576.0,8:F1} {shard.GapSeconds,8:F1} {shard.SegmentsLsn,12} {made}");
+            if (shard.Problem is { } problem) output.WriteLine($"  PROBLEM: {problem}");
+        }
     }
 }

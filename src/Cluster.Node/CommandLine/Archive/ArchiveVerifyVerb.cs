@@ -11,10 +11,10 @@ internal static class ArchiveVerifyVerb
     public static Command Create()
     {
         var source = new ArchiveArguments();
-        var http = new Option<string?>("--http")
+        var http = new Option<string?>("--at", "--http")
         {
             Description =
-                "HTTP address of a running node. Also checks that the archive contains everything the leaders report as archived.",
+                "Address of a running node. Also checks that the archive contains everything the leaders report as archived.",
             HelpName = "HOST:PORT",
         };
         var json = SharedOptions.Json();
@@ -41,7 +41,7 @@ internal static class ArchiveVerifyVerb
                 token).ConfigureAwait(false);
             progress.Dispose();
             var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(json)) output.WriteLine(JsonOutput.Write(writer => VerificationJson.Write(writer, archive.Root, found)));
+            if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(VerificationDocument.Of(archive.Root, found)));
             else Write(archive.Root, found, output);
             return found.IsSound ? ExitCode.Ok : ExitCode.Failed;
         }));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Cluster.Actors.Shards;
 using Cluster.Node.Hosting;
+using Cluster.Node.Http;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 
@@ -15,9 +16,17 @@ internal static class KeyRestore
 {
     public static async Task<int> RunAsync(
         OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired,
-        bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation)
+        bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation, int database = 0)
     {
-        using var writer = await KeyWriter.ConnectAsync(address, onlyMissing, cancellation).ConfigureAwait(false);
+        // Only a check: a restore may take hours before the first key.
+        (await OpenAsync(address, database, cancellation).ConfigureAwait(false)).Dispose();
+        var channels = new List<RespChannel>();
+        var writer = new KeyWriter(address, onlyMissing, database, node =>
+        {
+            bool needsScheme = node != address && address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal);
+            channels.Add(OpenAsync(needsScheme ? AdminClient.TlsScheme + node : node, database, cancellation).GetAwaiter().GetResult());
+            return new KeyConnection(channels[^1].Write, channels[^1].ReadLine);
+        });
         bool isNew = scratch is not null && !Path.Exists(scratch);
         try
         {
@@ -41,13 +50,15 @@ internal static class KeyRestore
                     key => GlobPattern.Matches(glob, key.Span),
                     writer.Set,
                     writer.SetCollection,
-                    cancellation);
+                    cancellation,
+                    database);
             }
 
             writer.Finish();
         }
         finally
         {
+            channels.ForEach(channel => channel.Dispose());
             if (isNew && Directory.Exists(scratch) && !Directory.EnumerateFileSystemEntries(scratch).Any()) Directory.Delete(scratch);
         }
 
@@ -56,5 +67,14 @@ internal static class KeyRestore
             string.Create(CultureInfo.InvariantCulture,
             $"{writer.Written} keys were written to {address} as they were at {request}{kept}")).ConfigureAwait(false);
         return ExitCode.Ok;
+    }
+
+    private static async Task<RespChannel> OpenAsync(string address, int database, CancellationToken cancellation)
+    {
+        var channel = await AdminClient.OpenRespAsync(address, "--into", cancellation).ConfigureAwait(false);
+        string reply = database == 0 ? "+OK" : channel.Send(["SELECT", $"{database}"]);
+        if (reply == "+OK") return channel;
+        channel.Dispose();
+        throw new NodeRefusedException($"--db: the cluster refuses database {database}: {reply.TrimStart('-')}");
     }
 }

@@ -6,7 +6,7 @@ using MongoDB.Bson;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Inserts NDJSON in transactions of bounded size. A failure leaves a prefix of the lines, and reports its length.</summary>
+/// <summary>Inserts NDJSON in transactions of bounded size. A failure leaves a prefix of the lines, and reports its bounds.</summary>
 internal sealed class BucketImport(BucketTarget target, TextWriter errors)
 {
     private const int TransactionBytes = 2 << 20;
@@ -27,9 +27,15 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
             await ReadAsync(input, cancellation).ConfigureAwait(false);
             return _imported;
         }
-        catch when (_imported > 0)
+        catch
         {
-            errors.WriteLine($"cluster: lines 1 to {_committedLine} were imported");
+            if (_imported > 0) errors.WriteLine($"cluster: lines 1 to {_committedLine} were imported");
+            if (target.IsInDoubt && _pendingLines is [.., var last])
+            {
+                errors.WriteLine($"cluster: lines {_committedLine + 1} to {last} are in doubt: the bucket has gained either {_imported} "
+                    + $"or {_imported + _pending.Count} documents; count them before you resume");
+            }
+
             throw;
         }
     }

@@ -3,7 +3,6 @@ using System.Text;
 using Cluster.Buckets;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Configuration;
-using Cluster.Node.PageLogs;
 using MongoDB.Bson;
 
 namespace Cluster.Node.CommandLine;
@@ -19,11 +18,22 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     public JsonForm Form { get; init; }
 
+    /// <summary>Whether the last command has failed after it may have been committed.</summary>
+    public bool IsInDoubt { get; private set; }
+
     public async Task RunAsync(string command, BsonDocument arguments, Action<string> print)
     {
         cancellation.ThrowIfCancellationRequested();
-        if (location.Contains("://", StringComparison.Ordinal)) await PostAsync(command, arguments, print).ConfigureAwait(false);
-        else RunOnFile(command, arguments, print);
+        try
+        {
+            if (location.Contains("://", StringComparison.Ordinal)) await PostAsync(command, arguments, print).ConfigureAwait(false);
+            else RunOnFile(command, arguments, print);
+        }
+        catch (Exception e) when (e is not BucketException)
+        {
+            IsInDoubt = _http is null ? _bucket is not null && e is not OperationCanceledException : !BucketPeers.WasNotSent(e);
+            throw;
+        }
     }
 
     public void Dispose()
@@ -48,7 +58,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     private async Task PostAsync(string command, BsonDocument arguments, Action<string> print)
     {
-        _http ??= ClusterUrl.Open(location, BucketEndpoint.Path, Timeout.InfiniteTimeSpan);
+        _http ??= AdminClient.OpenNamed(location, BucketEndpoint.Path, Timeout.InfiniteTimeSpan);
         arguments.Add("local", true, IsLocal).Add("exact", true, Form == JsonForm.Exact);
         using var request = new HttpRequestMessage(HttpMethod.Post, command);
         request.Content = new StringContent(JsonText.Of(arguments, JsonForm.Exact));
@@ -69,6 +79,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
             ? JsonInput.ParseDocument(body)
             : new BsonDocument("error", $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}");
         var (message, index) = (reply[0].AsString, reply.GetValue("documentIndex", null) as BsonInt32);
+        if (status == 503 && reply.Contains("code")) return new BucketException(BucketError.Failed, message);
         if (status >= 500) return new IOException(message);
         return new BucketException(BucketError.InvalidInput, message) { DocumentIndex = index?.Value };
     }

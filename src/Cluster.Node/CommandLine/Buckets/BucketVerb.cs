@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Buckets;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
 using Cluster.Storage;
 using MongoDB.Bson;
 
@@ -116,7 +117,7 @@ internal static class BucketVerb
         if (reads) verb.Add(local);
         verb.SetAction(async (parsed, cancellation) =>
         {
-            using var interrupt = new InterruptSignals(cancellation);
+            using var interrupt = new StopSignals(cancellation);
             try
             {
                 foreach (var argument in verb.Arguments.OfType<Argument<string>>())
@@ -144,7 +145,7 @@ internal static class BucketVerb
                     ? $"no HTTP reply from {parsed.GetValue(bucket)}: {e.GetBaseException().Message}"
                     : e.Message;
                 parsed.InvocationConfiguration.Error.WriteLine($"cluster: {message.ReplaceLineEndings(" ")}");
-                return e is FileNotFoundException or BucketException { Error: not BucketError.Corrupt }
+                return e is FileNotFoundException or BucketException { Error: not (BucketError.Corrupt or BucketError.Failed) }
                     ? ExitCode.Refused
                     : ExitCode.Failed;
             }

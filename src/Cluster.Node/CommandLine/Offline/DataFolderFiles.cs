@@ -1,5 +1,6 @@
 using Cluster.Actors.Membership;
 using Cluster.Node.Hosting;
+using Cluster.Node.Http;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -43,7 +44,8 @@ internal static class DataFolderFiles
         {
             string name = Path.GetFileName(path);
             if (shards.Contains(path) || name.EndsWith(".new", StringComparison.Ordinal)
-                || name.Contains(".damaged-", StringComparison.Ordinal) || name == TestRestore.FolderName || SnapshotLeftovers.IsOne(name))
+                || name.Contains(".damaged-", StringComparison.Ordinal) || SnapshotLeftovers.IsOne(name)
+                || name is TestRestore.FolderName or OwnArchive.FolderName)
                 continue;
             // It belongs to the file system, and only root may read it.
             if (name == "lost+found") continue;

@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 using Cluster.Node.Hosting;
 using Cluster.Storage;
+using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
@@ -29,7 +31,7 @@ internal static class OfflineData
         if (!Directory.Exists(dataFolder)) throw new NodeRefusedException($"--data: {dataFolder} is not a folder");
         if (DataFolderFiles.HoldsNoData(dataFolder))
             throw new NodeRefusedException($"--data: {dataFolder} contains no node data: check the path, and that its disk is mounted");
-        using var signals = new InterruptSignals(cancellation);
+        using var signals = new StopSignals(cancellation);
         try
         {
             using var held = Hold(dataFolder, onlyLooks);
@@ -63,6 +65,15 @@ internal static class OfflineData
         {
             return null;
         }
+    }
+
+    /// <summary>Whether the saved topology has other nodes, which may hold the folder's shards too.</summary>
+    public static bool HasPeers(string dataFolder)
+    {
+        var files = new PosixFileLayer();
+        return new BootstrapFile(files, dataFolder).Load().Committed is { } topology
+            ? topology.Nodes.Length > 1
+            : NodeStateFile.Inspect(files, dataFolder)?.ClusterId is not null;
     }
 
     public static int NumberOf(string shard) =>

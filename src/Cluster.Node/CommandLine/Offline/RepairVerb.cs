@@ -2,6 +2,7 @@ using System.CommandLine;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
+using AcceptedLoss = Cluster.Actors.Shards.AcceptedLoss;
 
 namespace Cluster.Node.CommandLine;
 
@@ -17,8 +18,8 @@ internal static class RepairVerb
         shard.Required = true;
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "Lets the replica vote immediately, although it may lack acknowledged records. "
-                + "Use only if no majority of intact replicas remains.",
+            Description = "Lets the shard continue from the newest log on any node, although that may lack acknowledged records. "
+                + "It has no effect while a majority of the replicas is intact.",
         };
         var command = new Command("repair",
             "Truncates a shard's log before the damage. The node must be stopped.") { data, shard, acceptLoss };
@@ -45,15 +46,18 @@ internal static class RepairVerb
         var node = NodeStateFile.Inspect(environment.Files, dataFolder) is null
             ? null
             : NodeStateFile.Open(dataFolder, environment, Guid.Empty);
+        // With other nodes the replica stays in doubt: only a roll call can show that no intact majority is left (R19).
+        bool hasPeers = OfflineData.HasPeers(dataFolder);
+        string name = Path.GetFileName(folder);
         var report = LogRepair.Run(
-            environment, folder, acceptLoss, (done, total) => progress.Show(Path.GetFileName(folder), done, total), cancellation);
+            environment, folder, acceptLoss && !hasPeers, (done, total) => progress.Show(name, done, total), cancellation);
         progress.Dispose();
 
         // A negative incarnation in node.state means that the node ran with the replica in doubt, or discarded it.
         int number = OfflineData.NumberOf(shard);
         if (node?.Find(number) is { Incarnation: < 0 } state)
         {
-            if (!acceptLoss) report = report with { Counts = false };
+            if (!acceptLoss || hasPeers) report = report with { Counts = false };
             else if (report.Kept.IsNone) throw new LogRepairException($"{folder} has no records: restore the original folder first");
             else
             {
@@ -62,22 +66,21 @@ internal static class RepairVerb
             }
         }
 
-        if (report.CopyFolder is null)
-        {
-            output.WriteLine(report.Counts
-                ? $"{Path.GetFileName(folder)}: nothing to repair, the log is intact up to LSN {report.Kept}"
-                : $"{Path.GetFileName(folder)}: the log is intact up to LSN {report.Kept}, but may lack acknowledged records. "
-                    + "The replica cannot vote until a leader readmits it or you use --accept-loss");
-            return ExitCode.Ok;
-        }
-
-        output.WriteLine($"{Path.GetFileName(folder)}: kept up to LSN {report.Kept}; the original files are saved in {report.CopyFolder}");
+        if (acceptLoss && hasPeers) AcceptedLoss.Write(environment.Files, folder);
+        output.WriteLine(
+            report.CopyFolder is not null ? $"{name}: kept up to LSN {report.Kept}; the original files are saved in {report.CopyFolder}"
+            : report.Counts ? $"{name}: nothing to repair, the log is intact up to LSN {report.Kept}"
+            : $"{name}: the log is intact up to LSN {report.Kept}, but may lack acknowledged records");
         if (!report.LostFrom.IsNone) output.WriteLine($"lost: LSN {report.LostFrom} to {report.LostThrough}");
+        if (!report.LostFrom.IsNone && !hasPeers) output.WriteLine("an archive keeps these records: see `cluster archive restore --help`");
         if (report.StateRebuilt)
             output.WriteLine("the state file was rebuilt from the log: records missing at the end of the log cannot be detected");
-        output.WriteLine(report.Counts
-            ? "the replica can vote immediately: acknowledged records lost here are lost permanently unless another replica has them"
-            : "the replica cannot vote until a leader readmits it");
+        if (hasPeers && acceptLoss)
+            output.WriteLine("start all nodes: if no intact majority is left, the shard continues from the newest log on any of them");
+        else if (hasPeers && !report.Counts)
+            output.WriteLine("the replica cannot vote until a leader readmits it, or all other nodes confirm that it is the only copy");
+        else if (!report.Counts || report.CopyFolder is not null)
+            output.WriteLine("this is the only node: it serves what is left at its next start");
         return ExitCode.Ok;
     }
 

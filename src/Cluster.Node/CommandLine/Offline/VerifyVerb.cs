@@ -99,7 +99,7 @@ internal static class VerifyVerb
             { TruncationUnfinished: true } => "ok; an interrupted truncation will be finished",
             _ => "ok",
         };
-        return found.IsDoubtful && found.StateDamage is null ? $"{records}; {verdict}; may lack acknowledged records "
-            + "and cannot vote" : $"{records}; {verdict}";
+        bool isInDoubt = found.IsDoubtful && found.StateDamage is null;
+        return $"{records}; {verdict}{(isInDoubt ? "; may lack acknowledged records, so it votes only if it is the only copy" : "")}";
     }
 }

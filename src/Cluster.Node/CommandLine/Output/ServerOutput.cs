@@ -14,6 +14,7 @@ internal sealed class ServerOutput : TextWriter
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     private readonly BlockingCollection<string> _lines = new(LinesMax);
+    private readonly Lock _closing = new();
     private readonly Thread _thread;
 
     /// <param name="to">Receives the lines.</param>
@@ -29,14 +30,20 @@ internal sealed class ServerOutput : TextWriter
 
     public override void Write(char value) => Write(value.ToString());
 
-    public override void Write(string? value) => _lines.TryAdd(value ?? "");
+    public override void Write(string? value) => TryWrite(value ?? "");
+
+    /// <summary>False if the queue is full or closed. A thread may outlive its server and still log.</summary>
+    public bool TryWrite(string text)
+    {
+        lock (_closing) return !_lines.IsAddingCompleted && _lines.TryAdd(text);
+    }
 
     public override void WriteLine(string? value) => Write(value + NewLine);
 
     protected override void Dispose(bool disposing)
     {
-        _lines.CompleteAdding();
-        if (_thread.Join(DrainTimeout)) _lines.Dispose();
+        lock (_closing) _lines.CompleteAdding();
+        _thread.Join(DrainTimeout);
         base.Dispose(disposing);
     }
 

@@ -19,50 +19,49 @@ internal static class ControlVerbs
         var replica = new Option<string>("--replica") { Description = "A folder, file:// or s3://.", HelpName = "URL", Required = true };
         return
         [
-            Post(new("sync", "Syncs a database now.") { wait }, (parsed, body) => body["wait"] = parsed.GetValue(wait)),
+            Post(new("sync", "Syncs a database now.") { wait }, (parsed, body) => body with { Wait = parsed.GetValue(wait) }),
             Post(new("start", "Resumes the replication of a stopped database.")),
             Post(new("stop", "Makes a final sync and closes a database.")),
             Post(new("register", "Adds a database until the replicator exits.") { replica }, (parsed, body) =>
-                body["replica_url"] = Absolute(parsed.GetValue(replica)!)),
+                body with { ReplicaUrl = Absolute(parsed.GetValue(replica)!) }),
             Post(new("unregister", "Stops a database and removes it from the list.")),
-            Get(new("list", "Lists the databases of the running replicator."), ListOf),
-            Get(new("info", "Prints the version, process id and uptime of the running replicator."), InfoOf),
+            Get<ControlList>(new("list", "Lists the databases of the running replicator."), ListOf),
+            Get<ControlInfo>(new("info", "Prints the version, process id and uptime of the running replicator."), InfoOf),
         ];
     }
 
     private static string Absolute(string replica) => ReplicaOptions.IsUrl(replica) ? replica : ReplicaConfigReader.ParseUrl(replica).Path;
 
-    private static string ListOf(JsonObject reply) => string.Join('\n', reply["databases"]!.AsArray()
-        .Select(database => $"{database!["path"]} [{database["status"]}] (last sync: {TimeOf(database["last_sync_at"])})")
+    private static string ListOf(ControlList reply) => string.Join('\n', reply.Databases
+        .Select(database => $"{database.Path} [{database.Status}] (last sync: {TimeOf(database.LastSyncAt)})")
         .DefaultIfEmpty("No databases configured"));
 
-    private static string InfoOf(JsonObject reply) => $"""
-        Cluster {reply["version"]}
-          PID:        {reply["pid"]}
-          Uptime:     {reply["uptime_seconds"]}s
-          Started at: {TimeOf(reply["started_at"])}
-          Databases:  {reply["database_count"]}
+    private static string InfoOf(ControlInfo reply) => $"""
+        Cluster {reply.Version}
+          PID:        {reply.Pid}
+          Uptime:     {reply.UptimeSeconds}s
+          Started at: {TimeOf(reply.StartedAt)}
+          Databases:  {reply.DatabaseCount}
         """;
 
-    private static string TimeOf(JsonNode? time) => time is null ? "never" : $"{((DateTimeOffset)time).UtcDateTime:s}Z";
+    private static string TimeOf(DateTime? time) => time is null ? "never" : $"{time.Value.ToUniversalTime():s}Z";
 
-    private static Command Post(Command command, Action<ParseResult, JsonObject>? addFields = null)
+    private static Command Post(Command command, Func<ParseResult, ControlRequest, ControlRequest>? addFields = null)
     {
         var path = new Argument<string>("DB") { Description = "The path of the database." };
         command.Add(path);
         var (socket, timeout) = AddSocketOptions(command, ControlApi.DefaultTimeoutSeconds);
         command.SetAction(async parsed =>
         {
-            var body = new JsonObject { ["path"] = SqliteConfig.ExpandPath(parsed.GetValue(path)!) };
-            body["timeout"] = parsed.GetValue(timeout);
-            addFields?.Invoke(parsed, body);
+            var body = new ControlRequest(SqliteConfig.ExpandPath(parsed.GetValue(path)!), parsed.GetValue(timeout));
+            body = addFields?.Invoke(parsed, body) ?? body;
             var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, body, parsed.GetValue(timeout)).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(GoJson.Format(reply, indented: true));
         });
         return command;
     }
 
-    private static Command Get(Command command, Func<JsonObject, string> describe)
+    private static Command Get<T>(Command command, Func<T, string> describe)
     {
         var json = new Option<bool>("--json") { Description = "Prints the reply as JSON." };
         command.Add(json);
@@ -70,7 +69,8 @@ internal static class ControlVerbs
         command.SetAction(async parsed =>
         {
             var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, null, parsed.GetValue(timeout)).ConfigureAwait(false);
-            parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(json) ? GoJson.Format(reply, indented: true) : describe(reply));
+            parsed.InvocationConfiguration.Output.WriteLine(
+                parsed.GetValue(json) ? GoJson.Format(reply, indented: true) : describe(reply.Deserialize<T>(GoJson.Options)!));
         });
         return command;
     }
@@ -97,7 +97,7 @@ internal static class ControlVerbs
         return (socket, timeout);
     }
 
-    private static async Task<JsonObject> SendAsync(string path, string route, JsonObject? body, int seconds)
+    private static async Task<JsonObject> SendAsync(string path, string route, ControlRequest? body, int seconds)
     {
         if (seconds is < 1 or > ControlApi.TimeoutSecondsMax)
             throw new SettingsException($"-timeout: expected 1 to {ControlApi.TimeoutSecondsMax} seconds, got {seconds}");

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
 using Cluster.Sqlite;
 using Microsoft.Extensions.Logging;
 
@@ -11,7 +12,7 @@ internal sealed class ReplicateVerb
     private readonly Argument<string[]> _pair = new("DB URL") { Description = "A database and its replica, in place of a configuration." };
     private readonly Option<string> _exec = new("--exec") { Description = "Runs a command and exits with it.", HelpName = "COMMAND" };
     private readonly Option<string> _socket = new("--socket") { Description = "Opens the control socket at this path.", HelpName = "PATH" };
-    private readonly Option<string> _level = new("--log-level") { Description = $"One of {ReplicationLog.Levels}.", HelpName = "LEVEL" };
+    private readonly Option<string> _level = new("--log-level") { Description = $"One of {LogLevels.Names}.", HelpName = "LEVEL" };
     private readonly Option<bool> _restore = new("--restore-if-db-not-exists") { Description = "First restores missing databases." };
     private readonly Option<bool> _once = new("--once") { Description = "Syncs once and exits." };
     private readonly Option<bool> _snapshot = new("--force-snapshot") { Description = "With -once: also writes a snapshot." };
@@ -31,15 +32,15 @@ internal sealed class ReplicateVerb
 
     public static Command Create() => new ReplicateVerb()._command;
 
-    private static async Task<int> ServeAsync(SqliteConfig config, ILogger log, ShutdownSignals signals)
+    private static async Task<int> ServeAsync(SqliteConfig config, ILogger log, StopSignals signals)
     {
         var command = config.Exec is null ? null : ChildCommand.Parse(config.Exec);
-        var service = await ReplicationService.StartAsync(config, log, signals.First).ConfigureAwait(false);
+        var service = await ReplicationService.StartAsync(config, log, signals.Token).ConfigureAwait(false);
         int code = ExitCode.Ok;
         try
         {
             if (command is not null) code = await command.RunAsync(signals, log).ConfigureAwait(false);
-            else await Task.Delay(Timeout.Infinite, signals.First).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            else await signals.WhenAskedAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -64,17 +65,17 @@ internal sealed class ReplicateVerb
     {
         var config = Configure(parsed);
         var streams = parsed.InvocationConfiguration;
-        using var output = new ServerOutput(config.LogsToStandardError ? streams.Error : streams.Output, streams.Error);
-        var log = new ReplicationLog(output, config.LogLevel, config.LogsJson);
+        var output = new ServerOutput(config.LogsToStandardError ? streams.Error : streams.Output, streams.Error);
+        using var lines = new LineLog(output, config.LogLevel, config.LogsJson);
+        var log = lines.CreateLogger("sqlite");
         WarnOfUnusedKeys(config, log);
-        using var garbage = GarbageLimit.Start();
-        using var signals = new ShutdownSignals();
+        using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: true);
         try
         {
-            return await (parsed.GetValue(_once) ? SyncOnceAsync(parsed, config, log, signals.First) : ServeAsync(config, log, signals))
+            return await (parsed.GetValue(_once) ? SyncOnceAsync(parsed, config, log, signals.Token) : ServeAsync(config, log, signals))
                 .ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (signals.First.IsCancellationRequested)
+        catch (OperationCanceledException) when (signals.Token.IsCancellationRequested)
         {
             return ExitCode.Interrupted;
         }
@@ -103,8 +104,8 @@ internal sealed class ReplicateVerb
 
         // LOG_LEVEL may be meant for the child process, so a value that is unknown here is no error.
         var level = parsed.GetValue(_level) is { } name
-            ? ReplicationLog.LevelOf(name) ?? throw new SettingsException($"-log-level: expected {ReplicationLog.Levels}, got '{name}'")
-            : ReplicationLog.LevelOf(Environment.GetEnvironmentVariable("LOG_LEVEL") ?? "");
+            ? LogLevels.Parse(name) ?? throw new SettingsException($"-log-level: expected {LogLevels.Names}, got '{name}'")
+            : LogLevels.Parse(Environment.GetEnvironmentVariable("LOG_LEVEL") ?? "");
 
         bool once = parsed.GetValue(_once);
         if (once && config.Exec is not null) throw new SettingsException("-once cannot be used with exec");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
 using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 using Cluster.Storage.Sqlite;
@@ -100,11 +101,10 @@ internal sealed partial class SqliteRestoreVerb
     {
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
         var options = ReadOptions(parsed);
-        using var garbageLimit = GarbageLimit.Start();
         await using var store = _source.Open(parsed, out string? database);
         string? path = parsed.GetValue(_output) is { } given ? OutputPath(given) : database;
         if (path is null && !parsed.GetValue(_dryRun)) throw new SettingsException("output path required with a replica URL: add -o PATH");
-        using var signals = new InterruptSignals(cancellation);
+        using var signals = new StopSignals(cancellation);
         try
         {
             if (options.IfDatabaseNotExists && path is not null

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Node.Http;
 using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
 
@@ -16,7 +17,6 @@ internal static class SqliteValidateVerb
         var source = new ReplicaArgument(command);
         command.SetAction(async (parsed, cancellation) =>
         {
-            using var garbageLimit = GarbageLimit.Start();
             await using var store = source.Open(parsed, out _);
             var position = await store.GetPositionAsync(cancellation).ConfigureAwait(false);
             if (position.IsZero && store is PageLogStore log) throw ReplicaArgument.NoSuchDatabase(log);
@@ -30,19 +30,6 @@ internal static class SqliteValidateVerb
         return command;
     }
 
-    private static string Json(IReadOnlyList<ReplicaFinding> findings) => JsonOutput.Write(writer =>
-    {
-        writer.WriteBoolean("valid", findings.Count == 0);
-        writer.WriteStartArray("errors");
-        foreach (var finding in findings)
-        {
-            writer.WriteStartObject();
-            writer.WriteNumber("level", finding.Level);
-            writer.WriteString("type", finding.Type);
-            writer.WriteString("message", finding.Message);
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndArray();
-    });
+    private static string Json(IReadOnlyList<ReplicaFinding> findings) =>
+        ApiJson.Indented(new { valid = findings.Count == 0, errors = findings.Select(one => new { one.Level, one.Type, one.Message }) });
 }

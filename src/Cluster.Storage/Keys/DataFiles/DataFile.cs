@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;
@@ -7,7 +8,7 @@ namespace Cluster.Storage.Keys.DataFiles;
 /// An open, immutable data file. Readers on any thread call <see cref="TryAcquire"/>, which keeps the file readable until they release it,
 /// even if it is unlinked.
 /// </summary>
-internal sealed class DataFile(uint number, DataFileInfo info, long valueBytes, long tombstones, IDataFile file)
+internal sealed class DataFile(DataFileInfo info, long valueBytes, long tombstones, CheckedFile file)
 {
     /// <summary>Distinguishes data file numbers from segment numbers in a value's location.</summary>
     public const uint NumberFlag = 0x8000_0000;
@@ -15,7 +16,7 @@ internal sealed class DataFile(uint number, DataFileInfo info, long valueBytes, 
     private ReferenceCount _references = new();
 
     /// <summary>Never reused within this process.</summary>
-    public uint Number => number;
+    public uint Number => file.Number;
 
     public DataFileInfo Info => info;
 
@@ -24,13 +25,16 @@ internal sealed class DataFile(uint number, DataFileInfo info, long valueBytes, 
 
     public long Tombstones => tombstones;
 
-    public IDataFile File => file;
+    /// <summary>Whoever reads from it verifies whole sections.</summary>
+    public IDataFile File => file.File!;
+
+    public CheckedFile Checked => file;
 
     public bool TryAcquire() => _references.TryAdd();
 
     public void Release()
     {
         if (_references.RemoveIsLast())
-            file.Dispose();
+            File.Dispose();
     }
 }

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;
@@ -112,6 +114,15 @@ internal sealed class DataFileReader : IDisposable
         return true;
     }
 
+    public Extent SectionExtent() => _current.ToExtent(_next - _current.Length, _buffer);
+
+    /// <summary>Continues after the next section, which is not read.</summary>
+    public void Skip(Extent extent)
+    {
+        DataSection.TryRead(extent.Head, out var section);
+        (_next, _section, _entries) = (extent.End, _section + 1, _entries + section.Entries);
+    }
+
     /// <summary>Consumes the first entry of <paramref name="index"/>, the unread part of <see cref="Index"/>.</summary>
     public DataEntry Take(ref ReadOnlySpan<byte> index)
     {
@@ -135,7 +146,7 @@ internal sealed class DataFileReader : IDisposable
     public void Dispose()
     {
         if (_buffer.Length > 0)
-            ArrayPool<byte>.Shared.Return(_buffer);
+            LargeArrays.Return(_buffer);
         _buffer = [];
     }
 
@@ -145,10 +156,10 @@ internal sealed class DataFileReader : IDisposable
     {
         if (_buffer.Length >= length)
             return;
-        var larger = ArrayPool<byte>.Shared.Rent(length);
+        var larger = LargeArrays.Rent(length);
         _buffer.AsSpan(0, keep).CopyTo(larger);
         if (_buffer.Length > 0)
-            ArrayPool<byte>.Shared.Return(_buffer);
+            LargeArrays.Return(_buffer);
         _buffer = larger;
     }
 }

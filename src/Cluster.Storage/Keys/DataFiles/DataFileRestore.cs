@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
@@ -31,7 +32,7 @@ internal static class DataFileRestore
         {
             for (var i = 0; i < live.Length; i++)
             {
-                live[i] = Open(state.DataFiles, files, log.Folder, manifest, manifest.Files[i], out var reader);
+                live[i] = Open(state.DataFiles, log, manifest.Files[i], out var reader);
                 using (reader)
                     Load(state, live[i], reader, progress);
             }
@@ -58,17 +59,20 @@ internal static class DataFileRestore
     }
 
     /// <summary>Opens a file listed in the manifest and validates its header and footer.</summary>
-    public static DataFile Open(
-        DataFileTable table, IFileLayer files, string folder, ShardManifest manifest, in DataFileInfo info, out DataFileReader reader)
+    private static DataFile Open(DataFileTable table, ShardLogOptions log, in DataFileInfo info, out DataFileReader reader)
     {
-        var path = Path.Combine(folder, info.Name);
+        var (files, path) = (log.Environment.Files, Path.Combine(log.Folder, info.Name));
         if (!files.FileExists(path))
             throw new WalCorruptException(path, 0, info.First, $"it is missing, although {ShardManifestFile.FileName} lists it");
         var file = files.Open(path, FileOpening.Read);
         try
         {
-            reader = DataFileReader.Open(file, info, manifest.Shard, manifest.ClusterId, values: false);
-            return new DataFile(table.NextNumber(), info, reader.Footer.ValueBytes, reader.Footer.Tombstones, file);
+            reader = DataFileReader.Open(file, info, log.Shard, log.ClusterId, values: false);
+            var found = new WrittenDataFile(info, reader.Footer.ValueBytes, reader.Footer.Tombstones, new ExtentTable());
+            Span<byte> header = stackalloc byte[DataFileHeader.Bytes];
+            new DataFileHeader(log.Shard, info.Id, info.First, log.ClusterId).Write(header);
+            found.Extents.Add(Extent.OfFrame(0, header));
+            return found.Attach(file, table.NextNumber(), log);
         }
         catch
         {
@@ -85,6 +89,7 @@ internal static class DataFileRestore
         for (var before = 0L; reader.TryNext(); before = reader.Offset)
         {
             progress.Advance(reader.Offset - before);
+            file.Checked.Extents.Add(reader.SectionExtent());
             for (var index = reader.Index; !index.IsEmpty;)
             {
                 var entry = reader.Take(ref index);
@@ -101,6 +106,9 @@ internal static class DataFileRestore
         }
 
         state.Directory.Apply(file.Number, changes[..count]);
+        Span<byte> footer = stackalloc byte[DataFileFooter.Bytes];
+        reader.Footer.Write(footer);
+        file.Checked.Extents.Add(Extent.OfFrame(reader.Offset, footer));
         progress.Advance(DataFileFooter.Bytes);
     }
 }

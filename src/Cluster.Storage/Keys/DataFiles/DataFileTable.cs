@@ -14,6 +14,9 @@ internal sealed class DataFileTable
     /// <summary>Sorted by LSN range.</summary>
     public DataFile[] Current => Volatile.Read(ref _byRange);
 
+    /// <summary>With the output of a merge that has not ended.</summary>
+    public DataFile[] All => Volatile.Read(ref _byNumber);
+
     public uint NextNumber() => DataFile.NumberFlag | Interlocked.Increment(ref _lastNumber);
 
     /// <summary>
@@ -48,7 +51,7 @@ internal sealed class DataFileTable
         foreach (var file in old)
         {
             if (Array.IndexOf(live, file) < 0)
-                file.Release();
+                Drop(file);
         }
     }
 
@@ -64,7 +67,7 @@ internal sealed class DataFileTable
         }
 
         foreach (var file in all)
-            file.Release();
+            Drop(file);
     }
 
     /// <summary>Acquires every file of the manifest. Returns false, holding nothing, if the manifest has been superseded.</summary>
@@ -106,5 +109,11 @@ internal sealed class DataFileTable
         }
 
         return null;
+    }
+
+    private static void Drop(DataFile file)
+    {
+        file.Checked.Retire();
+        file.Release();
     }
 }

@@ -1,7 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
@@ -18,8 +19,9 @@ internal sealed class DataFileWriter : IDisposable
     private readonly string _temporary;
     private readonly Lsn _first;
     private readonly IDataFile _file;
-    private byte[] _index = ArrayPool<byte>.Shared.Rent(DataSection.TargetBytes);
-    private byte[] _values = ArrayPool<byte>.Shared.Rent(2 * DataSection.TargetBytes);
+    private byte[] _index = LargeArrays.Rent(DataSection.TargetBytes);
+    private byte[] _values = LargeArrays.Rent(2 * DataSection.TargetBytes);
+    private readonly ExtentTable _extents = new();
     private int _indexLength = DataSection.Bytes;
     private int _valuesLength;
     private int _sectionEntries;
@@ -42,6 +44,7 @@ internal sealed class DataFileWriter : IDisposable
         _file = environment.Files.Open(_temporary, FileOpening.Replace);
         Span<byte> bytes = stackalloc byte[DataFileHeader.Bytes];
         header.Write(bytes);
+        _extents.Add(Extent.OfFrame(0, bytes));
         try
         {
             Write(bytes);
@@ -94,12 +97,13 @@ internal sealed class DataFileWriter : IDisposable
     /// <summary>
     /// Completes, syncs and renames the file, which covers the log up to <paramref name="last"/>. The caller syncs the folder.
     /// </summary>
-    public DataFileInfo Finish(Lsn last, Lsn cleanThrough)
+    public WrittenDataFile Finish(Lsn last, Lsn cleanThrough)
     {
         WriteSection();
         var length = Written + DataFileFooter.Bytes;
         Span<byte> bytes = stackalloc byte[DataFileFooter.Bytes];
         new DataFileFooter(Id, last, _sections, _entries, _tombstones, _valueBytes, length).Write(bytes);
+        _extents.Add(Extent.OfFrame(Written, bytes));
         Write(bytes);
         _environment.CrashPoints.Reached("merge.data-written");
         Sync();
@@ -108,7 +112,7 @@ internal sealed class DataFileWriter : IDisposable
         _environment.Files.Rename(_temporary, Path.Combine(_folder, info.Name));
         _environment.CrashPoints.Reached("merge.data-renamed");
         Dispose();
-        return info;
+        return new WrittenDataFile(info, _valueBytes, _tombstones, _extents);
     }
 
     /// <summary>Deletes the partial file. If that fails, recovery deletes it.</summary>
@@ -130,8 +134,8 @@ internal sealed class DataFileWriter : IDisposable
         _file.Dispose();
         if (_index.Length == 0)
             return;
-        ArrayPool<byte>.Shared.Return(_index);
-        ArrayPool<byte>.Shared.Return(_values);
+        LargeArrays.Return(_index);
+        LargeArrays.Return(_values);
         _index = _values = [];
     }
 
@@ -151,9 +155,9 @@ internal sealed class DataFileWriter : IDisposable
 
     private static void Grow(ref byte[] buffer, int used, int needed)
     {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, 2 * buffer.Length));
+        var larger = LargeArrays.Rent(Math.Max(needed, 2 * buffer.Length));
         buffer.AsSpan(0, used).CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(buffer);
+        LargeArrays.Return(buffer);
         buffer = larger;
     }
 
@@ -169,8 +173,14 @@ internal sealed class DataFileWriter : IDisposable
             return;
         var values = _values.AsSpan(0, _valuesLength);
         var head = _index.AsSpan(0, _indexLength);
-        new DataSection(_sections, _sectionEntries, _indexLength - DataSection.Bytes, _valuesLength, Crc32C.Compute(values), _sectionFirst,
-            _sectionLast).Write(head);
+        var section = new DataSection(_sections, _sectionEntries, head.Length - DataSection.Bytes, values.Length, Crc32C.Compute(values),
+            _sectionFirst, _sectionLast);
+        section.Write(head);
+        var extent = section.ToExtent(Written, head);
+        extent.Sums = new BlockSums(section.Length / section.Entries, section.Length);
+        extent.Sums.Append(head);
+        extent.Sums.Append(values);
+        _extents.Add(extent);
         Write(head);
         Write(values);
         _sections++;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Keys.DataFiles;
 
@@ -25,6 +26,10 @@ internal readonly record struct DataSection(
 
     /// <summary>Where the values begin, counted from the section's start.</summary>
     public int ValuesStart => Bytes + IndexBytes;
+
+    /// <param name="head">Begins with the encoded header.</param>
+    public Extent ToExtent(long start, ReadOnlySpan<byte> head) =>
+        new(ExtentKind.Section, start, Length) { First = First, Last = Last, Head = head[..Bytes].ToArray() };
 
     /// <summary>Writes the header. The index must already follow it.</summary>
     public void Write(Span<byte> headAndIndex)

@@ -31,8 +31,13 @@ public sealed unsafe partial class KeyDirectory
     internal void EndExpecting() => _isExpecting = false;
 
     /// <summary>Applies the changes in order. Writer only.</summary>
+    /// <exception cref="InsufficientMemoryException">The kernel would soon end the process.</exception>
     internal void Apply(uint file, ReadOnlySpan<DirectoryOperation> operations)
     {
+        var budget = MemoryBudget.OfProcess;
+        if (!budget.Expect(2L * operations.Length * KeyPage.EntryBytes) && budget.UsedBytes > budget.Plan.Bytes / 100 * 96)
+            throw new InsufficientMemoryException($"too little memory: its keys do not fit {budget.Plan.Bytes >> 20} MiB beside the "
+                + "node's other work; restart the node with more (cluster.memory-limit)");
         Span<KeyHash> hashes = stackalloc KeyHash[PrefetchMax];
         while (!operations.IsEmpty)
         {

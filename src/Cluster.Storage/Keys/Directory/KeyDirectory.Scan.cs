@@ -32,21 +32,46 @@ public sealed unsafe partial class KeyDirectory
     /// </summary>
     internal long ScanAsWriter(uint from, int count, uint step, PendingOverlay? pending, List<ScannedKey> found)
     {
-        var table = Table();
-        var buckets = KeyTable.Buckets(table);
         long position = from;
         var visits = 1024 + count;
         while (position < ScannedKey.EndPosition && ((visits-- > 0 && found.Count < count) || position % step != 0))
         {
-            var bucket = LinearAddress.Bucket(Reverse((ulong)position << 32), buckets);
-            var end = (long)(Reverse((ulong)bucket) >> 32) + (ScannedKey.EndPosition >> LinearAddress.Bits(bucket, buckets));
-            var page = (KeyPage*)KeyTable.Slot(table, bucket);
+            var page = PageAt(position, out var end);
             if (page != null)
                 KeyPage.CollectUnchanged(page, position, end, pending, found);
             position = end;
         }
 
         return position;
+    }
+
+    /// <summary>Adds the keys in an interval of positions. Writer only.</summary>
+    internal void Sample(long from, long to, bool onlyVolatile, List<SampledKey> found)
+    {
+        for (var position = from; position < to && (onlyVolatile ? ExpiringCount : _count) > 0;)
+        {
+            var page = PageAt(position, out position);
+            if (page == null || (onlyVolatile && page->ExpiryCapacity == 0))
+                continue;
+            for (var i = 0; i < page->Count; i++)
+            {
+                var entry = KeyPage.Entry(page, i);
+                var hash = new KeyHash(entry->Low, entry->High);
+                var at = ScannedKey.PositionOf(hash);
+                if (at >= from && at < to && (!onlyVolatile || DataSize.IsVolatile(entry->Location)))
+                    found.Add(new SampledKey(hash, entry->Location, KeyPage.ExpiresAt(page, i), entry->Mark));
+            }
+        }
+    }
+
+    /// <param name="end">The position after its bucket.</param>
+    private KeyPage* PageAt(long position, out long end)
+    {
+        var table = Table();
+        var buckets = KeyTable.Buckets(table);
+        var bucket = LinearAddress.Bucket(Reverse((ulong)position << 32), buckets);
+        end = (long)(Reverse((ulong)bucket) >> 32) + (ScannedKey.EndPosition >> LinearAddress.Bits(bucket, buckets));
+        return (KeyPage*)KeyTable.Slot(table, bucket);
     }
 
     /// <summary>Returns the end of the bucket's interval, or 0 after the last bucket.</summary>

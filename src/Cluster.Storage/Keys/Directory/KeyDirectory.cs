@@ -1,7 +1,7 @@
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Maps a shard's committed keys to their value locations and expiry times. Uses unmanaged memory and no object per key: about 33 bytes per
+/// Maps a shard's committed keys to their value locations and expiry times. Uses unmanaged memory and no object per key: about 37 bytes per
 /// key, plus 22 if it expires. One writer; lock-free readers on any thread.
 /// </summary>
 /// <remarks>
@@ -32,16 +32,32 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     public KeyDirectory(EpochDomain epochs)
     {
         _epochs = epochs;
+        _spaces = [this];
         _reclaimer = new PageReclaimer(epochs);
         _table = (nint)KeyTable.Allocate();
     }
 
-    /// <summary>Number of keys. Any thread.</summary>
+    /// <summary>Null if sizes are not tracked.</summary>
+    internal LiveData? Live { get; init; }
+
+    internal AccessClock Access { get; private init; } = new();
+
+    /// <summary>Number of keys in its own space. Any thread.</summary>
     public long Count => Volatile.Read(ref _count);
 
     /// <summary>Unmanaged bytes, including those awaiting reclamation. Writer only.</summary>
     public long AllocatedBytes =>
-        KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + HiddenBytes;
+        KeyTable.Bytes(Table()) + _pageBytes + _reclaimer.PendingBytes + _expiries.AllocatedBytes + HiddenBytes
+        + SumOfSpaces(static space => space.AllocatedBytes);
+
+    /// <summary>
+    /// What its entries count in the memory budget, with the spare room in their pages and in the allocator. Unlike
+    /// <see cref="AllocatedBytes"/> it falls with the first deletes, whose room new keys take. Writer only.
+    /// </summary>
+    internal long BudgetedBytes =>
+        Math.Max(_pageBytes, _count * (KeyPage.EntryBytes + 1) * 3 / 2) + ExpiringCount * (sizeof(long) + ExpiryLeaf.EntryBytes) * 3 / 2
+        + (_system?.BudgetedBytes ?? 0) + (_pages?.BudgetedBytes ?? 0) + (_markers?.BudgetedBytes ?? 0)
+        + SumOfSpaces(static space => space.BudgetedBytes) + (Owners?.BudgetedBytes ?? 0);
 
     /// <summary>Any thread.</summary>
     public bool TryFind(in KeyHash hash, out ValueLocation location) => TryFind(hash, out location, out _);
@@ -75,6 +91,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             if (index >= 0)
             {
                 Usage?.Drop(KeyPage.Entry(page, index)->Location, HoldsSystemKeys);
+                Live?.Change(hash, KeyPage.Entry(page, index)->Location, location);
+                Touch(KeyPage.Entry(page, index));
                 Overwrite(ref slot, page, index, hash, location, expiresAt);
                 return false;
             }
@@ -84,7 +102,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             page = Replace(
                 ref slot, page, page != null ? page->Count + 1 : _isExpecting ? FirstCapacityWhenExpected : 1,
                 (page == null ? 0 : KeyPage.Expiring(page)) + (expiresAt != 0 ? 1 : 0));
-        KeyPage.Append(page, hash, location, expiresAt);
+        KeyPage.Append(page, hash, location, expiresAt, Access.MarkOf(KeyHeat.New));
+        Live?.Change(hash, default, location);
         if (expiresAt != 0)
             _expiries.Add(TimeOf(hash, expiresAt));
         Volatile.Write(ref _count, _count + 1);
@@ -109,6 +128,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         if (expiresAt != 0)
             _expiries.Remove(TimeOf(hash, expiresAt));
         Usage?.Drop(KeyPage.Entry(page, index)->Location, HoldsSystemKeys);
+        Live?.Change(hash, KeyPage.Entry(page, index)->Location, default);
         KeyPage.RemoveAt(page, index);
         Volatile.Write(ref _count, _count - 1);
         if (page->Count == 0)
@@ -124,15 +144,35 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         return true;
     }
 
+    /// <summary>Null without such a key. On another thread than the writer's, only while no key is added or removed.</summary>
+    internal uint? MarkOf(in KeyHash hash)
+    {
+        using var guard = _epochs.Enter();
+        var entry = EntryOf(hash);
+        return entry == null ? null : entry->Mark;
+    }
+
+    /// <summary>Notes a use of the key, if it exists. Writer only.</summary>
+    internal void Touch(in KeyHash hash) => Touch(EntryOf(hash));
+
+    /// <summary>The key must exist. Writer only.</summary>
+    internal void SetMark(in KeyHash hash, uint mark) => EntryOf(hash)->Mark = mark;
+
     /// <summary>Removes all keys in constant time. Writer only.</summary>
     public void Clear()
     {
-        if (_count == 0 && PageCount == 0 && _markers is null or { Count: 0 })
+        if (_count == 0 && PageCount == 0 && _markers is null or { Count: 0 } && SumOfSpaces(static space => space.Count) == 0)
             return;
-        if (!HoldsHiddenKeys)
+        if (!HoldsHiddenKeys && Number == 0)
+        {
             Usage?.DropAll();
+            Live?.Clear();
+        }
+
         _pages?.Clear();
         _markers?.Clear();
+        foreach (var space in Spaces[1..])
+            space.Clear();
         var old = Table();
         Volatile.Write(ref _table, (nint)KeyTable.Allocate());
         Volatile.Write(ref _count, 0);
@@ -143,6 +183,10 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         FreeSomeOfClearedTables();
     }
 
+    /// <summary>The budget no longer counts them, so they must be freed soon. Writer only.</summary>
+    internal bool HasClearedTables => _reclaimer.HasTables || _pages is { HasClearedTables: true }
+        || Array.Exists(_spaces, static space => space._reclaimer.HasTables);
+
     /// <summary>Frees retired pages, and up to this many pages of cleared tables. The writer calls it when idle.</summary>
     public void Reclaim(int tableBuckets)
     {
@@ -152,6 +196,9 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _system?.Reclaim(tableBuckets);
         _pages?.Reclaim(tableBuckets);
         _markers?.Reclaim(tableBuckets);
+        Owners?.Reclaim(tableBuckets);
+        foreach (var space in Spaces[1..])
+            space.Reclaim(tableBuckets);
     }
 
     /// <summary>Waits for readers inside a guard; those that come later get an <see cref="ObjectDisposedException"/>.</summary>
@@ -166,6 +213,9 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         _system?.Dispose();
         _pages?.Dispose();
         _markers?.Dispose();
+        Owners?.Dispose();
+        foreach (var space in Spaces[1..])
+            space.Dispose();
         _pageBytes = 0;
     }
 
@@ -191,6 +241,19 @@ public sealed unsafe partial class KeyDirectory : IDisposable
 
             buckets = bucketsNow;
         }
+    }
+
+    private DirectoryEntry* EntryOf(in KeyHash hash)
+    {
+        var table = (IsDelegated(hash) ? DirectoryOf(hash) ?? this : this).Table();
+        var page = (KeyPage*)Volatile.Read(ref KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table))));
+        return page != null && KeyPage.IndexOf(page, hash) is >= 0 and var index ? KeyPage.Entry(page, index) : null;
+    }
+
+    private void Touch(DirectoryEntry* entry)
+    {
+        if (entry != null && !HoldsHiddenKeys)
+            entry->Mark = Access.Touched(entry->Mark);
     }
 
     private void Overwrite(ref nint slot, KeyPage* page, int index, in KeyHash hash, ValueLocation location, long expiresAt)
@@ -256,7 +319,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             var entry = KeyPage.Entry(page, i);
             var hash = new KeyHash(entry->Low, entry->High);
             var expiresAt = page->ExpiryCapacity > 0 ? KeyPage.ExpiresAt(page, i) : 0;
-            KeyPage.Append(LinearAddress.Bucket(hash.Low, next + 1) == next ? moved : kept, hash, entry->Location, expiresAt);
+            KeyPage.Append(LinearAddress.Bucket(hash.Low, next + 1) == next ? moved : kept, hash, entry->Location, expiresAt, entry->Mark);
         }
 
         Volatile.Write(ref KeyTable.Slot(table, next), (nint)moved);

@@ -6,7 +6,7 @@ using System.Numerics;
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// One directory bucket in unmanaged memory: a header, one tag byte per entry, the 28-byte entries, then the expiry times in entry order.
+/// One directory bucket in unmanaged memory: a header, one tag byte per entry, the 32-byte entries, then the expiry times in entry order.
 /// Capacities are fixed; a page grows by being replaced.
 /// </summary>
 /// <remarks>
@@ -23,8 +23,8 @@ internal unsafe struct KeyPage
 {
     public const int HeaderBytes = 16;
 
-    /// <summary>Hash 16, file 4, offset 4, length and flags 4.</summary>
-    public const int EntryBytes = 28;
+    /// <summary>Hash 16, file 4, offset 4, length and flags 4, mark 4.</summary>
+    public const int EntryBytes = 32;
 
     private const int CapacityStep = 4;
     private const byte ExpiresTag = 0x80;
@@ -58,12 +58,7 @@ internal unsafe struct KeyPage
         return page;
     }
 
-    private static int Capacities(int count)
-    {
-        // Pages of typical size grow in larger steps, because each step copies a kilobyte.
-        var step = count < 24 ? CapacityStep : 2 * CapacityStep;
-        return (count + 1 + Math.Max(0, (count - 32) / 16) + step - 1) / step * step;
-    }
+    private static int Capacities(int count) => (count + Math.Max(0, (count - 32) / 16) + CapacityStep) / CapacityStep * CapacityStep;
 
     private static nuint BytesFor(int capacity, int expiryCapacity) =>
         (nuint)HeaderBytes + (nuint)capacity * (EntryBytes + 1) + (nuint)expiryCapacity * sizeof(long);
@@ -200,13 +195,14 @@ internal unsafe struct KeyPage
     }
 
     /// <summary>The page must have room for the entry and its expiry time.</summary>
-    public static void Append(KeyPage* page, in KeyHash hash, ValueLocation location, long expiresAt)
+    public static void Append(KeyPage* page, in KeyHash hash, ValueLocation location, long expiresAt, uint mark)
     {
         var index = page->_count;
         var entry = Entry(page, index);
         entry->Low = hash.Low;
         entry->High = hash.High;
         entry->Location = location;
+        entry->Mark = mark;
         if (expiresAt != 0)
             Times(page)[Rank(page, index)] = expiresAt;
         Tags(page)[index] = (byte)(Tag(hash) | (expiresAt != 0 ? ExpiresTag : 0));
@@ -322,4 +318,7 @@ internal struct DirectoryEntry
     public ulong Low;
     public ulong High;
     public ValueLocation Location;
+
+    /// <summary>See <see cref="AccessClock"/>. It changes without the page's version.</summary>
+    public uint Mark;
 }

@@ -19,7 +19,10 @@ public readonly record struct ExpiryCursor
     }
 
     /// <summary>Whether the next call starts with the earliest expiry.</summary>
-    public bool IsAtStart => !_started;
+    public bool IsAtStart => !_started && Space == 0;
+
+    /// <summary>The spaces take turns.</summary>
+    internal int Space { get; init; }
 
     internal ExpiryTime From => _started ? _from : ExpiryTime.Lowest;
 }

@@ -15,7 +15,7 @@ internal unsafe struct ExpiryLeaf
     public const int CapacityStep = 8;
 
     private const int HeaderBytes = 8;
-    private const int EntryBytes = sizeof(long) + sizeof(uint);
+    public const int EntryBytes = sizeof(long) + sizeof(uint);
 
     public int Count;
     public int Capacity;

@@ -13,6 +13,8 @@ public readonly record struct KeyHash(ulong Low, ulong High)
     internal const ulong MarkerBit = 1UL << 54;
     internal const ulong HiddenBits = SystemBit | PageBit | MarkerBit;
 
+    private const int SpaceShift = 46;
+
     /// <summary>The key is one of the <see cref="SystemKeys"/>.</summary>
     public bool IsSystem => (High & SystemBit) != 0;
 
@@ -22,6 +24,12 @@ public readonly record struct KeyHash(ulong Low, ulong High)
     internal bool IsPage => (High & PageBit) != 0;
 
     internal bool IsMarker => (High & MarkerBit) != 0;
+
+    /// <summary>See <see cref="SpaceKeys"/>. 0 for a hidden key.</summary>
+    internal int Space => IsHidden ? 0 : (byte)(High >> SpaceShift);
+
+    /// <summary>The hash of the same name in that space.</summary>
+    internal KeyHash InSpace(int space) => IsHidden ? this : new(Low, (High & ~(0xffUL << SpaceShift)) | ((ulong)space << SpaceShift));
 
     public bool Equals(KeyHash other) => Low == other.Low && High == other.High;
 

@@ -10,8 +10,9 @@ public abstract class KeyHasher
     {
         if (PageKey.Is(key))
             return PageKey.Hash(key);
-        var hash = Compute(key);
-        return new KeyHash(hash.Low, (hash.High & ~KeyHash.HiddenBits) | (SystemKeys.Contains(key) ? KeyHash.SystemBit : 0));
+        var hash = Compute(SpaceKeys.NameOf(key));
+        return new KeyHash(hash.Low, (hash.High & ~KeyHash.HiddenBits) | (SystemKeys.Contains(key) ? KeyHash.SystemBit : 0))
+            .InSpace(SpaceKeys.SpaceOf(key));
     }
 
     protected abstract KeyHash Compute(ReadOnlySpan<byte> key);

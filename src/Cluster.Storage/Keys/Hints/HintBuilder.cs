@@ -5,7 +5,7 @@ namespace Cluster.Storage.Keys.Hints;
 
 /// <summary>
 /// Writes the missing hints of sealed, fully committed segments, oldest first. Works in small steps with pauses on the housekeeping
-/// lane, so that no commit waits for it. A hint that fails (no space, a read error) is left until the next open. The store closes its log
+/// lane, so that no commit waits for it. A hint that fails (no space, a read error) is left to the scrub. The store closes its log
 /// after <see cref="Stop"/> completes. The owner calls Offer and Stop; everything else runs on the lane.
 /// </summary>
 internal sealed class HintBuilder : IStorageParticipant
@@ -20,13 +20,14 @@ internal sealed class HintBuilder : IStorageParticipant
     private readonly KeyDirectory _directory;
     private readonly MergeWorker? _merge;
 
-    /// <summary>Null until a segment has been sealed, so that a small node needs no thread for it.</summary>
+    /// <summary>Without a scrub, null until a segment has been sealed, so that a small node needs no thread for it.</summary>
     private IStorageLane? _lane;
 
     private Action? _whenEnded;
     private long _commit;
     private long _done;
     private long _seenCommit;
+    private long _redoFrom;
     private int _idle = 1;
     private bool _stopped;
     private Lsn _working;
@@ -41,6 +42,8 @@ internal sealed class HintBuilder : IStorageParticipant
         _directory = directory;
         _merge = merge;
         _done = done.Value;
+        if (options.Log.Environment.Scrub is not null)
+            _lane = options.Log.Environment.Scheduler.AssignHousekeeping();
     }
 
     /// <summary>Every segment up to this LSN has a hint or was skipped. Any thread.</summary>
@@ -53,6 +56,14 @@ internal sealed class HintBuilder : IStorageParticipant
             return;
         _lane ??= _options.Log.Environment.Scheduler.AssignHousekeeping();
         Volatile.Write(ref _commit, commit.Value);
+        Wake();
+    }
+
+    /// <summary>Looks again at the hints from that segment on. Any thread; the scrub repeats a request that is lost.</summary>
+    public void Redo(Lsn first, Lsn commit)
+    {
+        Interlocked.CompareExchange(ref _redoFrom, first.Value, 0);
+        Interlocked.CompareExchange(ref _commit, commit.Value, 0);
         Wake();
     }
 
@@ -119,6 +130,8 @@ internal sealed class HintBuilder : IStorageParticipant
         _seenCommit = Volatile.Read(ref _commit);
         if (_options.Log.Environment.Space?.Shortage is not null)
             return false;
+        if (_job is null && Interlocked.Exchange(ref _redoFrom, 0) is > 0 and var first)
+            Volatile.Write(ref _done, Math.Min(_done, first - 1));
         _job ??= Next();
         if (_job is null)
             return false;
@@ -213,6 +226,8 @@ internal sealed class HintBuilder : IStorageParticipant
 
         private void Finish()
         {
+            if (_scanner.NextLsn != Segment.Last.Next)
+                Segment.Checked.Suspect(_scanner.Offset);
             if (_scanner.Damage is { } damage || _scanner.NextLsn != Segment.Last.Next)
                 throw new WalCorruptException(
                     Segment.Path, _scanner.Offset, _scanner.NextLsn, _scanner.Damage ?? "the segment is truncated");

@@ -9,8 +9,8 @@ namespace Cluster.Storage.Keys.Hints;
 /// </summary>
 internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hasher, bool ownThread) : IDisposable
 {
-    /// <summary>A hint with more entries (64 MiB) is not loaded into memory. It is read twice instead.</summary>
-    private const long EntriesMax = 2 << 20;
+    /// <summary>A hint with more entries (64 MiB at most) is not loaded into memory. It is read twice instead.</summary>
+    private readonly long _entriesMax = MemoryBudget.Scale(2 << 20);
 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _ready = new(0);
@@ -32,7 +32,7 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
         var result = ownThread ? Await(name) : new Result(name, Read(name), null, false);
         if (result.Failure is { } failure)
             throw new StorageFailedException(StorageFailure.Io, "read hints", folder, 0, failure);
-        isLarge = result.Hint is { Chunks: 0, Header.Entries: > EntriesMax };
+        isLarge = result.Hint is { Chunks: 0 } hint && hint.Header.Entries > _entriesMax;
         return isLarge ? null : result.Hint;
     }
 
@@ -138,7 +138,7 @@ internal sealed class HintSource(IFileLayer files, string folder, KeyHasher hash
             return null;
         try
         {
-            return reader.Header.Entries > EntriesMax
+            return reader.Header.Entries > _entriesMax
                 ? new LoadedHint(reader.Header)
                 : LoadedHint.Read(reader, hasher, keys: name.Last > KeysAfter);
         }

@@ -1,10 +1,7 @@
-using System.Buffers;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
-using Cluster.Storage.Sessions;
-using Cluster.Storage.Slots;
 using Cluster.Storage.State;
-using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -17,25 +14,17 @@ namespace Cluster.Storage.Keys.Merge;
 internal sealed class MergeJob : IDisposable
 {
     private readonly KeyState _state;
-    private readonly ShardManifest _before;
-    private readonly List<TermStart> _terms;
+    private readonly ShardLogOptions _log;
+    private readonly ShardManifest? _before;
+    private readonly MergedState _merged;
     private readonly MergeLookups _lookups;
     private DataFileReader? _reader;
     private BatchScanner? _scanner;
     private Lsn _olderClean;
     private int _source;
     private ulong _digest;
-    private Term _term;
     private long _timestamp;
-    private ControlRecord? _configuration;
-    private ControlRecord? _topology;
-    private ControlRecord? _clock;
-
-    /// <summary>The client sessions as of the last record read. Null while there were none.</summary>
-    private SessionTable? _sessions;
-
-    /// <summary>The replication slots as of the last record read.</summary>
-    private ReplicationSlotTable _slots;
+    private ILookup<Extent, ValueLocation>? _salvaged;
     private bool _released;
 
     public MergeJob(ShardStoreOptions options, KeyState state, MergePlan plan, Lsn cleanThrough)
@@ -43,26 +32,11 @@ internal sealed class MergeJob : IDisposable
         _state = state;
         _lookups = new MergeLookups(state);
         Plan = plan;
-        _before = state.Manifest ?? new ShardManifest
-        {
-            Shard = options.Log.Shard,
-            ClusterId = options.Log.ClusterId,
-            MergedThrough = Lsn.None,
-            RegardedCommit = Lsn.None,
-            Digest = 0,
-            LastTerm = Term.None,
-            LastTimestamp = 0,
-        };
+        (_log, _before) = (options.Log, state.Manifest);
         Output = new MergeOutput(options, plan.First, cleanThrough);
-        _terms = [.. _before.Terms];
-        _digest = _before.Digest;
-        _term = _before.LastTerm;
-        _timestamp = _before.LastTimestamp;
-        _configuration = _before.Control(RecordKind.Configuration);
-        _topology = _before.Control(RecordKind.Topology);
-        _clock = _before.Control(RecordKind.Clock);
-        _sessions = _before.SessionTable(ShardManifestFile.FileName);
-        _slots = _before.SlotTable(ShardManifestFile.FileName);
+        _merged = MergedState.Of(plan.State ?? _before);
+        _digest = _before?.Digest ?? 0;
+        _timestamp = _before?.LastTimestamp ?? 0;
         _olderClean = new Lsn(long.MaxValue);
         foreach (var file in plan.Older)
             _olderClean = Lsn.Min(_olderClean, file.Info.CleanThrough);
@@ -110,7 +84,7 @@ internal sealed class MergeJob : IDisposable
     /// <summary>
     /// Builds the manifest that becomes valid once the output is durable and the log is synced to <paramref name="regarded"/>.
     /// </summary>
-    public ShardManifest Manifest(IReadOnlyList<DataFileInfo> output, Lsn regarded)
+    public ShardManifest Manifest(IEnumerable<DataFileInfo> output, Lsn regarded)
     {
         var files = new List<DataFileInfo>();
         if (!DropsOlder)
@@ -122,44 +96,14 @@ internal sealed class MergeJob : IDisposable
         files.AddRange(output);
         foreach (var file in Plan.Newer)
             files.Add(file.Info);
-        var controls = new List<ControlRecord>();
-        if (_configuration is not null)
-            controls.Add(_configuration);
-        if (_topology is not null)
-            controls.Add(_topology);
-        if (_clock is not null)
-            controls.Add(_clock);
-        return _before with
+        return _merged.ToManifest(_log) with
         {
-            MergedThrough = Lsn.Max(_before.MergedThrough, Plan.Last),
-            RegardedCommit = Lsn.Max(_before.RegardedCommit, regarded),
+            MergedThrough = Lsn.Max(_before?.MergedThrough ?? Lsn.None, Plan.Last),
+            RegardedCommit = Lsn.Max(_before?.RegardedCommit ?? Lsn.None, regarded),
             Digest = _digest,
-            LastTerm = _term,
             LastTimestamp = _timestamp,
             Files = files,
-            Terms = _terms,
-            Controls = controls,
-            Sections = Sections(),
         };
-    }
-
-    private List<ManifestSection> Sections()
-    {
-        var sections = new List<ManifestSection>();
-        foreach (var section in _before.Sections)
-        {
-            if (section.Kind is not (ManifestSectionKind.Sessions or ManifestSectionKind.ReplicationSlots))
-                sections.Add(section);
-        }
-
-        if (!_slots.Through.IsNone)
-            sections.Add(new ManifestSection(ManifestSectionKind.ReplicationSlots, ReplicationSlotTableCodec.Encode(_slots)));
-        if (_sessions is null)
-            return sections;
-        var bytes = new ArrayBufferWriter<byte>(SessionTableCodec.LengthOf(_sessions));
-        SessionTableCodec.Write(_sessions, bytes);
-        sections.Add(new ManifestSection(ManifestSectionKind.Sessions, bytes.WrittenMemory));
-        return sections;
     }
 
     public void Dispose()
@@ -183,10 +127,16 @@ internal sealed class MergeJob : IDisposable
                 return;
             }
 
-            _reader = DataFileReader.Open(file.File, file.Info, _before.Shard, _before.ClusterId, values: true);
+            _reader = DataFileReader.Open(file.File, file.Info, _log.Shard, _log.ClusterId, values: true);
         }
 
         var before = _reader.Offset;
+        if (CopySalvaged(file.Checked, before) is { } skipped)
+        {
+            _reader.Skip(skipped);
+            return;
+        }
+
         if (!_reader.TryNext())
         {
             _reader.Dispose();
@@ -214,6 +164,29 @@ internal sealed class MergeJob : IDisposable
         BytesDone += _reader.Offset - before;
     }
 
+    /// <summary>If the plan skips an extent that begins there, copies its live values and returns it.</summary>
+    private Extent? CopySalvaged(CheckedFile file, long offset)
+    {
+        foreach (var range in Plan.Skipped)
+        {
+            if (range.File != file || range.Extent.Start != offset)
+                continue;
+            _salvaged ??= new LiveValues(_state).In(Plan.Skipped.Select(static range => (range.File, range.Extent)));
+            foreach (var location in _salvaged[range.Extent])
+            {
+                var bytes = new byte[location.Length];
+                Invariant.Check(file.TryRead(location.Offset, bytes), "a committed value lies within its file");
+                KeyOperationView.TryParse(bytes, out var operation);
+                Output.AddPut(range.Extent.Last, operation, bytes); // S29 needs an LSN that is not below the true one
+            }
+
+            BytesDone += range.Bytes;
+            return range.Extent;
+        }
+
+        return null;
+    }
+
     private void Done(long bytes)
     {
         BytesDone += bytes;
@@ -225,6 +198,8 @@ internal sealed class MergeJob : IDisposable
         _scanner ??= new BatchScanner(segment.File!, segment.Header);
         while (BytesDone < end)
         {
+            while (CopySalvaged(segment.Checked, _scanner.Offset) is { } skipped)
+                _scanner.Skip(skipped);
             if (!_scanner.TryNext(out _, out var batch))
             {
                 EndSegment(segment, _scanner);
@@ -248,7 +223,6 @@ internal sealed class MergeJob : IDisposable
         if (scanner.Damage is { } damage || scanner.NextLsn != segment.Last.Next)
             throw new WalCorruptException(segment.Path, scanner.Offset, scanner.NextLsn, scanner.Damage ?? "the segment is truncated");
         _digest = scanner.Digest;
-        _term = scanner.Term;
         _timestamp = scanner.Timestamp;
         scanner.Dispose();
         _scanner = null;
@@ -257,14 +231,7 @@ internal sealed class MergeJob : IDisposable
 
     private void Add(in RecordView record, uint file, long offset, ReadOnlySpan<byte> later)
     {
-        if (record.Term > _term)
-        {
-            _term = record.Term;
-            _terms.Add(new TermStart(record.Term, record.Lsn));
-        }
-
-        if (record.HasStamp)
-            (_sessions ??= new SessionTable()).Apply(record.Lsn, record.Timestamp + ClockRecord.Of(_clock).ExpiryOffset, record.Stamp);
+        _merged.Add(record);
         switch (record.Kind)
         {
             case RecordKind.Keys:
@@ -276,23 +243,8 @@ internal sealed class MergeJob : IDisposable
                     NeedsOlder |= _state.Directory.Usage!.LiveShare(older.Number) > 0;
                 _olderClean = new Lsn(long.MaxValue);
                 break;
-            case RecordKind.Configuration:
-                _configuration = Copy(record);
-                break;
-            case RecordKind.Topology:
-                _topology = Copy(record);
-                break;
-            case RecordKind.Clock:
-                _clock = Copy(record);
-                break;
-            case RecordKind.ReplicationSlots:
-                _slots = _slots.Apply(record.Lsn, record.Timestamp, record.Payload);
-                break;
         }
     }
-
-    private static ControlRecord Copy(in RecordView record) =>
-        new(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
 
     private void AddOperations(in RecordView record, uint file, long offset, ReadOnlySpan<byte> later)
     {

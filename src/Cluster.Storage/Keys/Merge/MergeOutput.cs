@@ -1,6 +1,5 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
-using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -9,7 +8,7 @@ namespace Cluster.Storage.Keys.Merge;
 /// </summary>
 internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn cleanThrough)
 {
-    private readonly List<DataFileInfo> _finished = [];
+    private readonly List<WrittenDataFile> _finished = [];
     private DataFileWriter? _writer;
     private Lsn _first = first;
     private Lsn _last;
@@ -27,7 +26,7 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
     public void Sync() => _writer?.Sync();
 
     /// <summary>Completes, syncs and renames all files, and syncs the folder.</summary>
-    public IReadOnlyList<DataFileInfo> Finish(Lsn last)
+    public IReadOnlyList<WrittenDataFile> Finish(Lsn last)
     {
         End(last);
         if (_finished.Count > 0)
@@ -41,11 +40,11 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
     {
         _writer?.Abandon();
         _writer = null;
-        foreach (var info in _finished)
+        foreach (var file in _finished)
         {
             try
             {
-                options.Log.Environment.Files.Delete(Path.Combine(options.Log.Folder, info.Name));
+                options.Log.Environment.Files.Delete(Path.Combine(options.Log.Folder, file.Info.Name));
             }
             catch (StorageFailedException)
             {
@@ -71,10 +70,10 @@ internal sealed class MergeOutput(ShardStoreOptions options, Lsn first, Lsn clea
     {
         if (_writer is null)
             return;
-        var info = _writer.Finish(last, cleanThrough);
+        var file = _writer.Finish(last, cleanThrough);
         _writer = null;
-        _bytes += info.Bytes;
-        _finished.Add(info);
+        _bytes += file.Info.Bytes;
+        _finished.Add(file);
         _first = last.Next;
     }
 }

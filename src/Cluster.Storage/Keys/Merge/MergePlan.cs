@@ -1,5 +1,7 @@
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -22,6 +24,15 @@ internal sealed class MergePlan
 
     /// <summary>The estimated output size.</summary>
     public required long LiveBytes { get; init; }
+
+    /// <summary>Damage in the input that is not read. Its live values come from the directory (<see cref="DamageRewrite"/>).</summary>
+    public DamagedRange[] Skipped { get; set; } = [];
+
+    /// <summary>Replaces the manifest's sessions, slots, terms and control records, and those of the records that it covers.</summary>
+    public ShardManifest? State { get; init; }
+
+    public IEnumerable<CheckedFile> Inputs =>
+        Live.Skip(Start).Take(Count).Select(static file => file.Checked).Concat(Segments.Select(static segment => segment.Checked));
 
     public ReadOnlySpan<DataFile> Files => Live.AsSpan(Start, Count);
 

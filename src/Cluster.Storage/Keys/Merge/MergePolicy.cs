@@ -73,6 +73,8 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
             first++;
         for (var i = first; i < segments.Length && segments[i].IsSealed && segments[i].Last <= limit; i++)
         {
+            if (segments[i].Checked.IsDamaged)
+                break;
             candidates++;
             logBytes += segments[i].WrittenBytes;
             logDead += DeadBytes(segments[i]);
@@ -114,14 +116,34 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
         foreach (var file in live)
         {
-            if (file.Info.Bytes >= options.MinBytes / SmallShare && DeadBytes(file) > options.Ratio * file.Info.Bytes)
+            if (file.Info.Bytes >= options.MinBytes / SmallShare && DeadBytes(file) > options.Ratio * file.Info.Bytes
+                && !file.Checked.IsDamaged)
                 return OfData(live, Array.IndexOf(live, file));
         }
 
         return dataRatio > options.Ratio ? OfTombstones(live) : null;
     }
 
-    public double DeadBytes(DataFile file) => file.Info.Bytes * (1 - Share(file));
+    /// <summary>Any thread.</summary>
+    public MergeStatus Sizes()
+    {
+        var (segments, files, merged) = (log.Segments, state.DataFiles.Current, state.Manifest?.MergedThrough ?? Lsn.None);
+        var (live, dataBytes) = (0.0, 0L);
+        foreach (var segment in segments)
+            live += segment.Last <= merged ? 0 : Usage.LiveBytes(segment);
+        foreach (var file in files)
+            (live, dataBytes) = (live + file.Info.Bytes - DeadBytes(file), dataBytes + file.Info.Bytes);
+        return default(MergeStatus) with
+        {
+            LogBytes = BytesOf(segments),
+            DataBytes = dataBytes,
+            LiveBytes = (long)live,
+            DataFiles = files.Length,
+            MergedThrough = merged,
+        };
+    }
+
+    private double DeadBytes(DataFile file) => file.Info.Bytes * (1 - Share(file));
 
     private double DeadBytes(Segment segment) => segment.WrittenBytes - Usage.LiveBytes(segment);
 
@@ -232,5 +254,5 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     }
 
     private bool IsWorthTaking(DataFile file) =>
-        file.Info.Bytes < options.FileBytes / SmallShare || DeadBytes(file) > options.Ratio * file.Info.Bytes;
+        !file.Checked.IsDamaged && (file.Info.Bytes < options.FileBytes / SmallShare || DeadBytes(file) > options.Ratio * file.Info.Bytes);
 }

@@ -37,6 +37,6 @@ public readonly record struct MergeStatus
 
     public required long BytesReplaced { get; init; }
 
-    /// <summary>The error that stopped merging until the shard is reopened, or null.</summary>
+    /// <summary>Why the last merge has failed, or null.</summary>
     public required Exception? Failure { get; init; }
 }

@@ -1,3 +1,5 @@
+using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -13,7 +15,7 @@ namespace Cluster.Storage.Keys.Merge;
 /// </summary>
 internal sealed class MergeWorker : IStorageParticipant
 {
-    /// <summary>The retry delay after running out of space.</summary>
+    /// <summary>The retry delay after running out of space, and while files are damaged.</summary>
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(1);
 
     /// <summary>Output is synced in steps of this size, so that no sync holds up the lane for long.</summary>
@@ -28,6 +30,7 @@ internal sealed class MergeWorker : IStorageParticipant
     private readonly IStorageLane _lane;
     private readonly MergePolicy _policy;
     private readonly MergeThrottle _throttle;
+    private readonly DamageRewrite _damage;
     private readonly RelocationBatch _batch = new();
     private long _commit;
     private long _floor;
@@ -47,13 +50,16 @@ internal sealed class MergeWorker : IStorageParticipant
     private int _idle = 1;
     private bool _stopped;
     private bool _ended;
+    private bool _isManifestDamaged;
+    private bool _areSumsDue;
     private MergePhase _phase;
     private MergeJob? _job;
-    private IReadOnlyList<DataFileInfo> _output = [];
+    private IReadOnlyList<WrittenDataFile> _output = [];
     private Relocator? _relocator;
     private Lsn _regard;
     private Lsn _mergedThrough;
     private Exception? _failure;
+    private int _failures;
     private long _merges;
     private long _bytesRead;
     private long _bytesWritten;
@@ -66,24 +72,18 @@ internal sealed class MergeWorker : IStorageParticipant
         _state = state;
         _lane = options.Log.Environment.Scheduler.AssignBackground();
         _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time, options.Log.Environment.Space);
+        _damage = new DamageRewrite(options.Log, log, state);
         _throttle = new MergeThrottle(options.Log.Environment.Time, options.Merge);
         // After recovery the directory already points into the manifest's files.
         _mergedThrough = state.Manifest?.MergedThrough ?? Lsn.None;
     }
 
-    private enum MergePhase
-    {
-        Idle,
-        Copying,
-        Ending,
-        Syncing,
-        Replacing,
-        Relocating,
-        Unlinking,
-    }
+    private enum MergePhase { Idle, Copying, Ending, Syncing, Replacing, Relocating, Unlinking }
 
     /// <inheritdoc cref="MergePolicy.IsLogShortLived"/>
     public bool IsLogShortLived => _policy.IsLogShortLived;
+
+    public Lsn? RetainedDamage => _damage.Retained;
 
     private ICrashPoints CrashPoints => _options.Log.Environment.CrashPoints;
 
@@ -101,6 +101,29 @@ internal sealed class MergeWorker : IStorageParticipant
         Volatile.Write(ref _floor, floor.Value);
         if (Volatile.Read(ref _seenFloor) != Floor.Value || Volatile.Read(ref _retained))
             Wake();
+    }
+
+    /// <inheritdoc cref="DamageRewrite.Prepare"/>
+    public bool PrepareRewrite()
+    {
+        var needsRecord = _damage.Prepare();
+        Wake();
+        return needsRecord;
+    }
+
+    /// <summary>Brings the data files' stored block checksums up to date. Any thread.</summary>
+    public void UpdateSums()
+    {
+        Volatile.Write(ref _areSumsDue, true);
+        Wake();
+    }
+
+    /// <summary>Returns false if merging has ended. Any thread.</summary>
+    public bool RewriteManifest()
+    {
+        Volatile.Write(ref _isManifestDamaged, true);
+        Wake();
+        return !Volatile.Read(ref _ended) && !Volatile.Read(ref _stopped);
     }
 
     /// <summary>Applies up to <paramref name="max"/> new value locations. Returns true if more remain. Owner only.</summary>
@@ -128,30 +151,9 @@ internal sealed class MergeWorker : IStorageParticipant
 
     public MergeStatus Status()
     {
-        double live = 0;
-        long log = 0, data = 0;
-        var merged = _state.Manifest?.MergedThrough ?? Lsn.None;
-        foreach (var segment in _log.Segments)
-        {
-            log += segment.WrittenBytes;
-            live += segment.Last <= merged ? 0 : _state.Directory.Usage!.LiveBytes(segment);
-        }
-
-        var files = _state.DataFiles.Current;
-        foreach (var file in files)
-        {
-            data += file.Info.Bytes;
-            live += file.Info.Bytes - _policy.DeadBytes(file);
-        }
-
         var job = Volatile.Read(ref _job);
-        return new MergeStatus
+        return _policy.Sizes() with
         {
-            LogBytes = log,
-            DataBytes = data,
-            LiveBytes = (long)live,
-            DataFiles = files.Length,
-            MergedThrough = merged,
             Running = job is not null,
             RunBytesDone = job?.BytesDone ?? 0,
             RunBytesTotal = job?.BytesTotal ?? 0,
@@ -177,51 +179,40 @@ internal sealed class MergeWorker : IStorageParticipant
         try
         {
             if (Volatile.Read(ref _stopped) || _log.Failure is not null)
-                End(null);
+                End();
             else
                 Work();
         }
         catch (ObjectDisposedException) when (Volatile.Read(ref _stopped))
         {
             // The store was disposed without being closed while the merge was reading its directory.
-            End(null);
+            End();
         }
         catch (StorageFailedException error) when (error.IsTransient)
         {
-            Wait();
+            Wait(Retry);
         }
         catch (Exception error) when (error is StorageException or InvariantViolatedException)
         {
-            End(error);
+            var files = _relocator?.Files.Select(static file => file.Checked) ?? _job?.Plan.Inputs;
+            if (error is StorageException failure && _phase is MergePhase.Copying or MergePhase.Relocating
+                && _damage.Explains(failure, files!))
+                Wait(Retry);
+            else
+                Fail(error);
         }
     }
 
     void IStorageParticipant.SyncStep()
     {
-        if (_ended || _phase != MergePhase.Copying || _job!.Output.Unsynced < SyncBytes)
-            return;
-        try
-        {
-            _job.Output.Sync();
-        }
-        catch (StorageFailedException error) when (error.IsTransient)
-        {
-            // A round is scheduled already.
-            Abandon();
-        }
-        catch (StorageException error)
-        {
-            // Never retry: data loss may be undetectable. All sources are intact.
-            End(error);
-        }
     }
 
     /// <summary>Before the manifest step, abandons the run to free the space of its output. From that step on, retries it.</summary>
-    private void Wait()
+    private void Wait(TimeSpan delay)
     {
         if (_phase is MergePhase.Copying or MergePhase.Ending)
             Abandon();
-        _lane.ScheduleAfter(this, Retry);
+        _lane.ScheduleAfter(this, delay);
     }
 
     private void Wake()
@@ -240,7 +231,7 @@ internal sealed class MergeWorker : IStorageParticipant
     }
 
     /// <summary>S10: respects both the owner's floor and the replication slots, on leaders and followers alike.</summary>
-    private Lsn Floor => Lsn.Min(new Lsn(Volatile.Read(ref _floor)), _state.Slots.Floor);
+    private Lsn Floor => Lsn.Min(Lsn.Max(new Lsn(Volatile.Read(ref _floor)), _damage.Floor), _damage.SlotFloor);
 
     /// <summary>The last record that may be merged and then released.</summary>
     private Lsn Limit => Lsn.Min(Lsn.Min(new Lsn(Volatile.Read(ref _commit)), _log.SyncedLsn), Floor - 1);
@@ -275,6 +266,8 @@ internal sealed class MergeWorker : IStorageParticipant
 
     private void Begin()
     {
+        if (Interlocked.Exchange(ref _isManifestDamaged, false))
+            ShardManifestFile.Write(_options.Log.Environment.Files, _options.Log.Folder, _state.Manifest!);
         var floor = Floor.Value;
         Volatile.Write(ref _seenFloor, floor);
         var sealedThrough = _log.SealedThrough.Value;
@@ -282,19 +275,23 @@ internal sealed class MergeWorker : IStorageParticipant
         if (commit >= sealedThrough)
             Volatile.Write(ref _seenSealed, sealedThrough);
         ReleaseSegments(new Lsn(floor));
+        if (_log.Shortage is null && Interlocked.Exchange(ref _areSumsDue, false))
+            SumsFile.Update(_options.Log.Environment.Files, _options.Log.Folder, _state.DataFiles.Current);
         var limit = Limit;
-        if (limit.Value > 0 && _policy.Choose(limit) is { } plan)
+        var plan = _damage.Plan(Lsn.Min(new Lsn(commit), _log.SyncedLsn)) ?? (limit.Value > 0 ? _policy.Choose(limit) : null);
+        if (plan is not null && (plan.Skipped.Length > 0 || !plan.Inputs.Any(static file => file.IsDamaged)))
         {
             Begin(plan);
             return;
         }
 
-        if (limit.Value > 0 && _policy.IsPostponed)
+        if ((limit.Value > 0 && _policy.IsPostponed) || _options.Log.Damage.Ranges.Count > 0)
         {
             _lane.ScheduleAfter(this, MergePolicy.Fresh);
             return;
         }
 
+        _failure = null;
         Interlocked.Exchange(ref _idle, 1);
         // An offer made during this round must not wait for the next offer.
         if (HasNewCandidates || Floor.Value != floor)
@@ -318,6 +315,8 @@ internal sealed class MergeWorker : IStorageParticipant
 
     private void Copy()
     {
+        if (_job!.Output.Unsynced >= SyncBytes)
+            _job.Output.Sync();
         var bytes = _throttle.Take(_policy.Pressure(Limit));
         if (bytes > 0)
         {
@@ -372,15 +371,13 @@ internal sealed class MergeWorker : IStorageParticipant
     private void Replace()
     {
         var job = _job!;
-        var manifest = job.Manifest(_output, _regard);
+        var manifest = job.Manifest(_output.Select(static file => file.Info), _regard);
         ShardManifestFile.Write(_options.Log.Environment.Files, _options.Log.Folder, manifest, CrashPoints);
         var files = new DataFile[_output.Count];
         for (var i = 0; i < files.Length; i++)
         {
-            files[i] = DataFileRestore.Open(
-                _state.DataFiles, _options.Log.Environment.Files, _options.Log.Folder, manifest, _output[i], out var reader);
-            reader.Dispose();
-            _state.DataFiles.Add(files[i]);
+            var file = _options.Log.Environment.Files.Open(Path.Combine(_options.Log.Folder, _output[i].Info.Name), FileOpening.Read);
+            _state.DataFiles.Add(files[i] = _output[i].Attach(file, _state.DataFiles.NextNumber(), _options.Log));
         }
 
         // Publish only now, so that a reader of the manifest finds all its files in the table.
@@ -428,6 +425,7 @@ internal sealed class MergeWorker : IStorageParticipant
             _options.Log.Environment.Files.SyncFolder(_options.Log.Folder);
         foreach (var file in gone)
             _state.Directory.Usage!.Forget(file.Number);
+        (_failure, _failures, _areSumsDue) = (null, 0, true);
         var written = job.Output.Written;
         Volatile.Write(ref _merges, _merges + 1);
         Volatile.Write(ref _bytesWritten, _bytesWritten + written);
@@ -474,16 +472,23 @@ internal sealed class MergeWorker : IStorageParticipant
         _phase = MergePhase.Idle;
     }
 
-    private void End(Exception? error)
+    private void End()
     {
         _ended = true;
         if (_phase is MergePhase.Copying or MergePhase.Ending or MergePhase.Syncing)
             _job?.Output.Abandon();
         // From Replacing on the manifest on disk may name the output.
         Drop();
-        if (error is null)
-            return;
-        Volatile.Write(ref _failure, error);
-        _options.Log.Environment.Events.MergeFailed(_options.Log.Shard, error);
+    }
+
+    /// <summary>After a disk error the work is repeated later, on new files: a second sync of the same file would prove nothing.</summary>
+    private void Fail(Exception error)
+    {
+        if (Interlocked.Exchange(ref _failure, error) is null)
+            _options.Log.Environment.Events.MergeFailed(_options.Log.Shard, error);
+        if (error is StorageFailedException)
+            Wait(Retry * (1 << Math.Min(_failures++, 8)));
+        else
+            End();
     }
 }

@@ -67,7 +67,7 @@ internal sealed class RelocationBatch
             var group = _items.AsSpan(_applied, Math.Min(hashes.Length, end - _applied));
             for (var i = 0; i < group.Length; i++)
                 hashes[i] = group[i].Hash;
-            state.Prefetch(hashes[..group.Length], withCopies: group[0].Hash.IsPage || group[0].To.Tag != 0);
+            state.Directory.Prefetch(hashes[..group.Length]);
             foreach (ref readonly var item in group)
                 state.Move(item.Hash, _sources!, item.To);
             _applied += group.Length;

@@ -8,14 +8,16 @@ public enum KeyOperationKind : byte
 
 /// <summary>
 /// One operation inside the payload of a Keys record, little-endian:
-/// 0 u8 kind, 1 u8 flags (bit 0: expiry), 2 u8 tag, 3 zero, 4 u32 key length, 8 u32 value length, [12 i64 expires at µs], key, value.
+/// 0 u8 kind, 1 u8 flags (bit 0: expiry), 2 u8 tag, 3 u8 database, 4 u32 key length, 8 u32 value length,
+/// [12 i64 expires at µs], key, value.
 /// </summary>
 public static class KeyOperationFormat
 {
     public const int KindOffset = 0;
     public const int FlagsOffset = 1;
     public const int TagOffset = 2;
-    public const int ReservedOffset = 3;
+    public const int DatabaseOffset = 3;
+    public const int ReservedOffset = DatabaseOffset;
     public const int KeyLengthOffset = 4;
     public const int ValueLengthOffset = 8;
     public const int ExpiryOffset = 12;

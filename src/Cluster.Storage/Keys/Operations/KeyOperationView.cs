@@ -18,6 +18,9 @@ public readonly ref struct KeyOperationView
     /// <summary>Four bits that tell the shard's owner what the value is. They are known without reading it. 0 is plain bytes.</summary>
     public byte Tag => _bytes[KeyOperationFormat.TagOffset];
 
+    /// <summary>The key's database at the end of the record. 255 if a flush had abandoned the key, and 0 for a hidden one.</summary>
+    public int Database => _bytes[KeyOperationFormat.DatabaseOffset];
+
     /// <summary>µs since 1970, 0 for never.</summary>
     public long ExpiresAt => HasExpiry ? BinaryPrimitives.ReadInt64LittleEndian(_bytes[KeyOperationFormat.ExpiryOffset..]) : 0;
 
@@ -39,7 +42,7 @@ public readonly ref struct KeyOperationView
         if (kind is not (KeyOperationKind.Put or KeyOperationKind.Delete)
             || (flags & ~KeyOperationFormat.ExpiryFlag) != 0
             || source[KeyOperationFormat.TagOffset] > (kind == KeyOperationKind.Put ? KeyOperationFormat.TagMax : 0)
-            || source[KeyOperationFormat.ReservedOffset] != 0)
+            || source[KeyOperationFormat.DatabaseOffset] is >= DatabaseTable.Count and not DatabaseTable.None)
             return false;
         var keyLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.KeyLengthOffset..]);
         var valueLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.ValueLengthOffset..]);

@@ -10,13 +10,14 @@ public static class KeyOperationWriter
 
     /// <summary>Returns the number of bytes written. A delete has neither value nor expiry.</summary>
     public static int Write(
-        Span<byte> target, KeyOperationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0)
+        Span<byte> target, KeyOperationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag = 0,
+        byte database = 0)
     {
         var hasExpiry = expiresAt != 0;
         target[KeyOperationFormat.KindOffset] = (byte)kind;
         target[KeyOperationFormat.FlagsOffset] = hasExpiry ? KeyOperationFormat.ExpiryFlag : (byte)0;
         target[KeyOperationFormat.TagOffset] = tag;
-        target[KeyOperationFormat.ReservedOffset] = 0;
+        target[KeyOperationFormat.DatabaseOffset] = database;
         BinaryPrimitives.WriteInt32LittleEndian(target[KeyOperationFormat.KeyLengthOffset..], key.Length);
         BinaryPrimitives.WriteInt32LittleEndian(target[KeyOperationFormat.ValueLengthOffset..], value.Length);
         if (hasExpiry)

@@ -2,14 +2,13 @@ using System.Buffers;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
-using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Storage.Keys;
 
 /// <summary>
 /// A part of a <see cref="CollectionCache"/>: copies that are written round a ring, where each displaces the oldest, and their index. An
 /// old copy that was used during its round stays for another. A new value of a key overwrites its copy if it fits.
-/// The index has sets of eight slots; a slot holds bits of the hash, a size and an offset.
+/// The index has sets of eight slots; a slot holds bits of the hash and an offset.
 /// </summary>
 /// <remarks>
 /// Invariants, under the lock:
@@ -17,13 +16,12 @@ namespace Cluster.Storage.Keys;
 /// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot.
 /// </remarks>
 /// <param name="index">Zeroed, aligned to a cache line, and of the size that <see cref="IndexBytesFor"/> gives.</param>
-/// <param name="filled">Called under the lock for each piece of <see cref="HugePages.Bytes"/>, when copies first come near its end.</param>
-internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, int bytesMax, Action<nint> filled)
+internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, int bytesMax)
 {
     /// <summary>Each ring has its own lock, so that shards rarely wait for each other.</summary>
     public const int BytesMax = UnitBytes << OffsetBits;
 
-    private const int LineBytes = 64;
+    public const int LineBytes = 64;
     private const int SlotsPerSet = 8;
     private const int UnitBytes = 16;
 
@@ -40,10 +38,7 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
     private const int OffsetBits = 19;
     private const uint OffsetMask = (1u << OffsetBits) - 1;
 
-    /// <summary>Three bits of a slot tell a prefetch how many pairs of lines follow the copy's first pair.</summary>
-    private const uint PairsMax = 7;
-
-    private const uint TagMask = ~(OffsetMask | (PairsMax << OffsetBits));
+    private const uint TagMask = ~OffsetMask;
 
     private readonly uint* _slots = index;
     private readonly uint _setMask = (uint)(bytesMax / BytesPerSlot / SlotsPerSet - 1);
@@ -52,7 +47,6 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
     private int _next;
     private int _oldest;
     private int _end;
-    private int _filledEnd;
     private uint _displaced;
 
     /// <summary>The key and the value follow it.</summary>
@@ -96,18 +90,6 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         return true;
     }
 
-    /// <summary>Copies the beginning or end of the key's copy, however old. Returns its length, or 0.</summary>
-    public int Peek(uint store, uint hash, ReadOnlySpan<byte> key, Span<byte> to, bool atEnd)
-    {
-        using var locked = new Locked(ref _gate);
-        var copy = Find(store, hash, key);
-        var value = copy == null ? default : ValueOf(copy);
-        if (value.Length > to.Length)
-            value = atEnd ? value[^to.Length..] : value[..to.Length];
-        value.CopyTo(to);
-        return value.Length;
-    }
-
     public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
     {
         Invariant.Check(location.ValueLength(key.Length) == value.Length, "S25: a copy holds the whole value");
@@ -125,8 +107,6 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
             key.CopyTo(new Span<byte>(copy + 1, key.Length));
         }
 
-        var pairs = Math.Min(PairsMax, (uint)(((nint)copy & (LineBytes - 1)) + needed - 1) / (2 * LineBytes));
-        _slots[copy->Slot] = (_slots[copy->Slot] & (TagMask | OffsetMask)) | (pairs << OffsetBits);
         copy->Location = location;
         copy->Generation = generation;
         value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
@@ -158,31 +138,6 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
             if (copy->Store == store && copy->Location == from && from.Length == to.Length)
                 copy->Location = to;
         }
-    }
-
-    public void PrefetchIndex(uint hash)
-    {
-        if (Sse.IsSupported)
-            Sse.Prefetch0(SetOf(hash));
-    }
-
-    /// <summary>Returns false if there is surely no copy. It needs no lock, because it only names addresses.</summary>
-    public bool PrefetchCopy(uint hash)
-    {
-        var set = SetOf(hash);
-        var matches = Matches(set, TagOf(hash));
-        if (matches == 0)
-            return false;
-        var slot = set[BitOperations.TrailingZeroCount(matches)];
-        var line = (byte*)CopyOf(slot);
-        // Far more lines can be under way to the second level of the processor's cache than to the first.
-        for (var pairs = (int)((slot >> OffsetBits) & PairsMax); Sse.IsSupported && pairs >= 0; pairs--, line += 2 * LineBytes)
-        {
-            Sse.Prefetch1(line);
-            Sse.Prefetch1(line + LineBytes);
-        }
-
-        return true;
     }
 
     private static ReadOnlySpan<byte> ValueOf(Copy* copy) =>
@@ -234,8 +189,6 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         copy->Bytes = (ushort)needed;
         _slots[slot] = TagOf(hash) | (uint)(_next / UnitBytes);
         _next += needed;
-        if (_next > _filledEnd + HugePages.Bytes - 4 * CollectionCache.EntryBytesMax)
-            filled((nint)memory + (_filledEnd += HugePages.Bytes) - HugePages.Bytes);
         return copy;
     }
 

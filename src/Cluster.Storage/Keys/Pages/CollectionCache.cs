@@ -19,14 +19,14 @@ public sealed unsafe class CollectionCache
 
     private const long ProcessBytesMin = 64L << 20, ProcessBytesMax = 256L << 20;
 
-    /// <summary>With less memory than this, the cache of a process does not grow.</summary>
-    private const long AmpleMemoryBytes = 2L << 30;
+    private static readonly Lazy<CollectionCache> Shared = new(static () =>
+    {
+        var bytesMax = 1L << (int)long.Log2(MemoryBudget.Scale(ProcessBytesMax));
+        return new CollectionCache(Math.Min(ProcessBytesMin, bytesMax), bytesMax);
+    });
 
     private readonly CacheRing[] _rings;
-    private readonly HugePages _hugePages;
     private readonly byte* _memory;
-    private readonly nint _indexes;
-    private nint _plainIndexBytes;
     private uint _lastStore;
 
     /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
@@ -40,21 +40,20 @@ public sealed unsafe class CollectionCache
         var ringBytes = (int)Math.Min(bytesMax, CacheRing.BytesMax);
         _rings = new CacheRing[bytesMax / ringBytes];
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin / _rings.Length, 8 << 10, nameof(bytesMin));
-        var (indexBytes, alignment) = (CacheRing.IndexBytesFor(ringBytes), Math.Min(ringBytes, HugePages.Bytes));
+        var (indexBytes, alignment) = (CacheRing.IndexBytesFor(ringBytes), CacheRing.LineBytes);
         _memory = (byte*)NativeMemory.AllocZeroed((nuint)(bytesMax + (long)_rings.Length * indexBytes + alignment));
         var copies = _memory + (-(nint)_memory & (alignment - 1));
-        (_indexes, _plainIndexBytes, _hugePages) = ((nint)(copies + bytesMax), _rings.Length * indexBytes, new HugePages(this));
+        var indexes = copies + bytesMax;
         for (var i = 0; i < _rings.Length; i++)
         {
             _rings[i] = new CacheRing(
-                copies + (long)i * ringBytes, (uint*)(_indexes + i * indexBytes), (int)(bytesMin / _rings.Length), ringBytes, NoteFilled);
+                copies + (long)i * ringBytes, (uint*)(indexes + i * indexBytes), (int)(bytesMin / _rings.Length), ringBytes);
         }
     }
 
     ~CollectionCache() => NativeMemory.Free(_memory);
 
-    public static CollectionCache OfProcess { get; } =
-        new(ProcessBytesMin, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < AmpleMemoryBytes ? ProcessBytesMin : ProcessBytesMax);
+    public static CollectionCache OfProcess => Shared.Value;
 
     /// <summary>For a store that opens. Its file numbers start again, so it must not see the copies of an earlier opening.</summary>
     internal uint NewStore() => Interlocked.Increment(ref _lastStore);
@@ -82,14 +81,6 @@ public sealed unsafe class CollectionCache
         return found;
     }
 
-    /// <inheritdoc cref="CacheRing.Peek"/>
-    internal int Peek(uint store, in KeyHash hash, ReadOnlySpan<byte> key, Span<byte> to, bool atEnd)
-    {
-        var length = RingOf(store, hash, out var bits).Peek(store, bits, key, to, atEnd);
-        GC.KeepAlive(this);
-        return length;
-    }
-
     /// <summary>Replaces the key's copy by the whole value at that location, or removes it if the value is too large.</summary>
     /// <param name="generation">The store's if the location is the key's newest, or else 0.</param>
     internal void Put(
@@ -113,25 +104,6 @@ public sealed unsafe class CollectionCache
     {
         RingOf(store, hash, out var bits).Move(store, bits, from, to);
         GC.KeepAlive(this);
-    }
-
-    /// <summary>A hint to the processor, which should come a while before <see cref="PrefetchCopy"/>.</summary>
-    internal void PrefetchIndex(uint store, in KeyHash hash) => RingOf(store, hash, out var bits).PrefetchIndex(bits);
-
-    /// <summary>A hint to the processor. Returns false if there is surely no copy.</summary>
-    internal bool PrefetchCopy(uint store, in KeyHash hash)
-    {
-        var mayExist = RingOf(store, hash, out var bits).PrefetchCopy(bits);
-        GC.KeepAlive(this);
-        return mayExist;
-    }
-
-    /// <summary>The rings fill at the same pace, so their indexes are in use by now.</summary>
-    private void NoteFilled(nint hugePage)
-    {
-        _hugePages.Request(hugePage, HugePages.Bytes);
-        if (Interlocked.Exchange(ref _plainIndexBytes, 0) is >= HugePages.Bytes and var indexBytes)
-            _hugePages.Request(_indexes, indexBytes);
     }
 
     /// <summary>The pages of different stores have the same hashes, so the store is mixed in.</summary>

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Keys;
 
 /// <summary>
 /// The key of one page of a value that is stored in parts (docs/formats/collection.md). Pages are stored, merged, replicated, archived
-/// and flushed like any key. They are not counted or scanned, and do not expire.
+/// and flushed like any key. They are not counted or scanned. One with an expiry time is a timer, which stays when that has come.
 /// </summary>
 [InlineArray(Bytes)]
 public struct PageKey
@@ -42,6 +42,8 @@ public struct PageKey
 
     public static bool Is(ReadOnlySpan<byte> key) => key.Length == Bytes && BinaryPrimitives.ReadUInt64LittleEndian(key) == Prefix;
 
+    public static bool IsMarker(ReadOnlySpan<byte> key) => Is(key) && BinaryPrimitives.ReadUInt32LittleEndian(key[^4..]) == MarkerNumber;
+
     /// <summary>No client chooses these keys, so the hash needs no secret. It can be inverted, so no two pages collide.</summary>
     internal static KeyHash Hash(ReadOnlySpan<byte> key)
     {
@@ -53,6 +55,24 @@ public struct PageKey
         return new KeyHash(low, ((lsn | (companion << 23) | ((low ^ (companion << 26)) & (0xffUL << 56))) & ~KeyHash.HiddenBits) | kind);
     }
 
+    /// <summary>The inverse of <see cref="Hash"/>.</summary>
+    internal static PageKey OfHash(in KeyHash hash)
+    {
+        var lsn = hash.High & ((1UL << 53) - 1);
+        var companion = (hash.High >> 23) & CompanionFlag;
+        var numbers = Unmix(hash.Low ^ companion) ^ Mix(lsn) ^ (companion << 32);
+        return new PageKey(new PageOwner((long)lsn, (uint)numbers), (uint)(numbers >> 32));
+    }
+
+    internal static PageOwner OwnerOf(in KeyHash hash) => PageOwner.Read(OfHash(hash).Span[PrefixBytes..]);
+
+    /// <summary>For a directory of owners. It is the hash of a visible key in space 0.</summary>
+    internal static KeyHash HashOf(PageOwner owner)
+    {
+        var low = Mix(Mix((ulong)owner.Lsn) ^ owner.Number);
+        return new KeyHash(low, owner.Number | (low & (0x7fUL << 56)));
+    }
+
     private static ulong LittleEndian(ulong bits) => BitConverter.IsLittleEndian ? bits : BinaryPrimitives.ReverseEndianness(bits);
 
     private static ulong Mix(ulong bits)
@@ -60,5 +80,12 @@ public struct PageKey
         bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
         bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
         return bits ^ (bits >> 31);
+    }
+
+    private static ulong Unmix(ulong bits)
+    {
+        bits = (bits ^ (bits >> 31) ^ (bits >> 62)) * 0x319642b2d24d8ec3;
+        bits = (bits ^ (bits >> 27) ^ (bits >> 54)) * 0x96de1b173f119089;
+        return bits ^ (bits >> 30) ^ (bits >> 60);
     }
 }

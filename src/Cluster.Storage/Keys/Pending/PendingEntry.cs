@@ -14,6 +14,9 @@ internal struct PendingEntry
     public Lsn Lsn;
     public ValueLocation Location;
 
+    /// <summary>The mark that RESTORE has asked for, or 0. See <see cref="AccessClock"/>.</summary>
+    public uint Mark;
+
     /// <summary>The expiry time of a put in µs since 1970; 0 for never.</summary>
     public long ExpiresAt;
 

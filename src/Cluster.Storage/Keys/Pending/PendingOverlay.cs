@@ -31,6 +31,8 @@ public sealed class PendingOverlay
         _index = new PendingIndex(_entries);
     }
 
+    internal PendingQueue Entries => _entries;
+
     /// <summary>Pending operations, marks included.</summary>
     public int Operations => _entries.Count;
 
@@ -41,6 +43,9 @@ public sealed class PendingOverlay
 
     /// <summary>Grows by one with each operation on a page, each whole-shard mark and each truncation.</summary>
     public long PageChanges { get; private set; }
+
+    /// <summary>Grows whenever the <see cref="DatabaseTable"/> may have changed.</summary>
+    internal long TableChanges { get; private set; }
 
     /// <summary>The size of the pending records.</summary>
     public long Bytes { get; private set; }
@@ -60,8 +65,9 @@ public sealed class PendingOverlay
         || _entries.IsEmpty
         || (_entries.Count + (long)operations <= (long)_operationsMax * share && Bytes + bytes <= _bytesMax * share);
 
-    /// <summary>More than three quarters of either limit is used.</summary>
-    public bool IsNearlyFull => _entries.Count * 4L > _operationsMax * 3L || Bytes > _bytesMax - _bytesMax / 4;
+    /// <summary>More than three quarters of either limit is used, or as much as a small node has memory for.</summary>
+    public bool IsNearlyFull => _entries.Count * 4L > _operationsMax * 3L || Bytes > _bytesMax - _bytesMax / 4
+        || _entries.Count > MemoryBudget.Scale(512 << 10);
 
     /// <summary>Pass <paramref name="recordBytes"/> with the first operation of a record, and 0 with the others.</summary>
     public void AddPut(in KeyHash hash, Lsn lsn, ValueLocation location, int recordBytes, long expiresAt = 0) =>
@@ -76,6 +82,7 @@ public sealed class PendingOverlay
         entry.Older = _newestMark;
         _newestMark = sequence;
         PageChanges++;
+        TableChanges++;
     }
 
     /// <summary>Overlaps the cache misses of keys that are about to be found, added or committed.</summary>
@@ -107,6 +114,13 @@ public sealed class PendingOverlay
         return false;
     }
 
+    /// <summary>Gives the key's pending value, if it has one, the mark with which it enters the directory.</summary>
+    internal void SetMark(in KeyHash hash, uint mark)
+    {
+        if (_index.Find(hash) is > 0 and var sequence)
+            _entries[sequence].Mark = Math.Max(1, mark);
+    }
+
     /// <summary>Moves the records up to <paramref name="commit"/> into the directory.</summary>
     public void CommitThrough(Lsn commit, KeyDirectory directory)
     {
@@ -123,6 +137,8 @@ public sealed class PendingOverlay
             {
                 case PendingKind.Put:
                     directory.Put(entry.Hash, entry.Location, entry.ExpiresAt);
+                    if (entry.Mark != 0)
+                        directory.SetMark(entry.Hash, entry.Mark);
                     break;
                 case PendingKind.Delete:
                     directory.Remove(entry.Hash);
@@ -145,6 +161,7 @@ public sealed class PendingOverlay
     public void TruncateAfter(Lsn keep)
     {
         PageChanges++;
+        TableChanges++;
         while (!_entries.IsEmpty)
         {
             var sequence = _entries.End - 1;
@@ -169,14 +186,14 @@ public sealed class PendingOverlay
     }
 
     /// <summary>The key count once all pending records commit. Visits every pending operation.</summary>
-    public long CountWith(KeyDirectory directory)
+    public long CountWith(KeyDirectory directory, int space = 0)
     {
         var emptied = _newestMark != 0;
-        var count = emptied ? 0 : directory.Count;
+        var count = emptied ? 0 : directory.Space(space)?.Count ?? 0;
         for (var sequence = emptied ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded || entry.Hash.IsHidden)
+            if (entry.Superseded || entry.Hash.IsHidden || entry.Hash.Space != space)
                 continue;
             var exists = !emptied && directory.TryFindAsWriter(entry.Hash, out _, out _);
             if (entry.Kind == PendingKind.Put && !exists)
@@ -188,13 +205,23 @@ public sealed class PendingOverlay
         return count;
     }
 
+    /// <summary>Marks the spaces in which a key has a pending value. Visits every pending operation.</summary>
+    internal void MarkWrittenSpaces(Span<bool> spaces)
+    {
+        for (var sequence = _entries.First; sequence < _entries.End; sequence++)
+        {
+            ref var entry = ref _entries[sequence];
+            spaces[entry.Hash.Space] |= entry is { Kind: PendingKind.Put, Hash.IsHidden: false };
+        }
+    }
+
     /// <summary>Collects the keys with a pending value in an interval of the scan order. Visits every pending operation.</summary>
-    internal void CollectPuts(long from, long end, List<ScannedKey> found)
+    internal void CollectPuts(int space, long from, long end, List<ScannedKey> found)
     {
         for (var sequence = _newestMark != 0 ? _newestMark + 1 : _entries.First; sequence < _entries.End; sequence++)
         {
             ref var entry = ref _entries[sequence];
-            if (entry.Superseded || entry.Kind != PendingKind.Put || entry.Hash.IsHidden)
+            if (entry.Superseded || entry.Kind != PendingKind.Put || entry.Hash.IsHidden || entry.Hash.Space != space)
                 continue;
             var position = ScannedKey.PositionOf(entry.Hash);
             if (position >= from && position < end)
@@ -226,6 +253,7 @@ public sealed class PendingOverlay
         entry.Hash = hash;
         HasHadPages |= hash.IsPage;
         PageChanges += hash.IsPage ? 1 : 0;
+        TableChanges += DatabaseEntry.Has(hash) ? 1 : 0;
         entry.Location = location;
         entry.ExpiresAt = expiresAt;
         var older = _index.Add(sequence);

@@ -29,7 +29,7 @@ internal sealed class ValueFiles(ShardLog log, DataFileTable data)
         try
         {
             var at = location.Offset + (long)offset;
-            return mayBlock ? file.File.Read(at, destination) == destination.Length : file.File.TryReadCached(at, destination);
+            return mayBlock ? file.Checked.TryRead(at, destination) : file.Checked.TryReadCached(at, destination);
         }
         finally
         {

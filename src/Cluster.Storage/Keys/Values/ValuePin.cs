@@ -33,12 +33,11 @@ public sealed class ValuePin : IDisposable
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)(offset + destination.Length), (uint)location.Length, nameof(offset));
         if (_data is { } data)
-            return data.File.Read(location.Offset + (long)offset, destination) == destination.Length;
+            return data.Checked.TryRead(location.Offset + (long)offset, destination);
         ObjectDisposedException.ThrowIf(_segment is null, this);
         return _log.TryReadFromBuffer(new RecordLocation((int)location.File, location.Offset, location.Length), offset, destination)
-            || (_segment.File is { } file
-                && location.Offset + (long)location.Length <= _segment.WrittenBytes
-                && file.Read(location.Offset + (long)offset, destination) == destination.Length);
+            || (location.Offset + (long)location.Length <= _segment.WrittenBytes
+                && _segment.Checked.TryRead(location.Offset + (long)offset, destination));
     }
 
     public void Dispose()

@@ -12,7 +12,7 @@ internal static class LargeBlocks
 
     private static readonly Lock Gate = new();
     private static readonly List<(NativeBlock Block, long ReturnedAt)> Free = [];
-    private static readonly Timer Trimming = new(static _ => Trim());
+    private static readonly Timer Trimming = new(static _ => Trim(Rest / 2));
     private static long s_keptBytes;
 
     /// <summary>Rounds up, so that the next record of similar size also fits.</summary>
@@ -39,7 +39,7 @@ internal static class LargeBlocks
     {
         lock (Gate)
         {
-            if (s_keptBytes + block.Capacity > KeptBytesMax)
+            if (s_keptBytes + block.Capacity > MemoryBudget.Scale(KeptBytesMax))
                 return false;
             if (Free.Count == 0)
                 Trimming.Change(Rest, Timeout.InfiniteTimeSpan);
@@ -49,7 +49,7 @@ internal static class LargeBlocks
         }
     }
 
-    private static void Trim()
+    public static void Trim(TimeSpan idle)
     {
         List<NativeBlock> old = [];
         lock (Gate)
@@ -57,7 +57,7 @@ internal static class LargeBlocks
             var now = Environment.TickCount64;
             for (var i = Free.Count - 1; i >= 0; i--)
             {
-                if (now - Free[i].ReturnedAt >= Rest.TotalMilliseconds / 2)
+                if (now - Free[i].ReturnedAt >= idle.TotalMilliseconds)
                     old.Add(RemoveAt(i));
             }
 

@@ -17,10 +17,12 @@ internal sealed unsafe class NativeBlock
     private static long _pooledBytes;
 
     private byte* _address;
+    private int _leasedBytes;
 
     private NativeBlock(int capacity)
     {
         Capacity = capacity;
+        MemoryBudget.OfProcess.Expect(capacity);
         _address = (byte*)NativeMemory.AlignedAlloc((nuint)capacity, 4096);
     }
 
@@ -34,7 +36,12 @@ internal sealed unsafe class NativeBlock
     public static NativeBlock Rent(int bytes)
     {
         if (bytes > LargestPooledBytes)
-            return LargeBlocks.TryTake(bytes) ?? new NativeBlock(LargeBlocks.CapacityFor(bytes));
+        {
+            var large = LargeBlocks.TryTake(bytes) ?? new NativeBlock(LargeBlocks.CapacityFor(bytes));
+            MemoryBudget.OfProcess.ChargeLeased(large._leasedBytes = large.Capacity);
+            return large;
+        }
+
         var capacity = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(bytes, SmallestBytes));
         if (!Pool[Class(capacity)].TryTake(out var block))
             return new NativeBlock(capacity);
@@ -44,7 +51,8 @@ internal sealed unsafe class NativeBlock
 
     public void Return()
     {
-        if (Capacity <= LargestPooledBytes && Interlocked.Add(ref _pooledBytes, Capacity) <= PooledBytesMax)
+        EndLease();
+        if (Capacity <= LargestPooledBytes && Interlocked.Add(ref _pooledBytes, Capacity) <= MemoryBudget.Scale(PooledBytesMax))
         {
             Pool[Class(Capacity)].Add(this);
             return;
@@ -65,8 +73,16 @@ internal sealed unsafe class NativeBlock
 
     private static int Class(int capacity) => BitOperations.Log2((uint)capacity) - BitOperations.Log2(SmallestBytes);
 
+    private void EndLease()
+    {
+        if (_leasedBytes > 0)
+            MemoryBudget.OfProcess.ChargeLeased(-_leasedBytes);
+        _leasedBytes = 0;
+    }
+
     private void FreeMemory()
     {
+        EndLease();
         if (_address == null)
             return;
         NativeMemory.AlignedFree(_address);

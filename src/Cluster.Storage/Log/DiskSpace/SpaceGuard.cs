@@ -102,18 +102,21 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
         }
     }
 
-    /// <summary>Whether a write of this size is likely to fit. Any thread.</summary>
-    public bool HasSpaceFor(long bytes)
+    /// <summary>Null if the file system does not tell. Any thread.</summary>
+    internal long? FreeBytes()
     {
         try
         {
-            return _files.FreeBytes(_folder) >= bytes;
+            return _files.FreeBytes(_folder);
         }
         catch (StorageFailedException)
         {
-            return true;
+            return null;
         }
     }
+
+    /// <summary>Whether a write of this size is likely to fit. Any thread.</summary>
+    public bool HasSpaceFor(long bytes) => FreeBytes() is not { } free || free >= bytes;
 
     /// <summary>Whether client writes would likely continue after a write of this size. Any thread.</summary>
     internal bool CanSpare(long bytes) => HasSpaceFor(bytes + _limits.LowBytes);

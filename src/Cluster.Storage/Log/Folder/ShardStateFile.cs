@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Log;
 
@@ -129,6 +130,22 @@ internal sealed class ShardStateFile : IDisposable
         _file.Sync();
         _sequence++;
         Current = state;
+    }
+
+    /// <summary>Overwrites only an invalid copy, so a crash cannot take the other.</summary>
+    public void Mend(Action<string> mended)
+    {
+        for (var i = 0; i < 2; i++)
+        {
+            if (ShardFolderState.TryRead(_buffer.AsSpan(0, new ZeroFilledFile(_file).Read(i * PlaceBytes, _buffer)), out _, out _))
+                continue;
+            // A whole page, because a part of one that cannot be read cannot be written.
+            var page = new byte[PlaceBytes];
+            Current.Write(page, _sequence);
+            _file.Write(i * PlaceBytes, page);
+            _file.Sync();
+            mended(Path);
+        }
     }
 
     public void Dispose() => _file.Dispose();

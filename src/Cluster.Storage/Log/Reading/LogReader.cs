@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Actors.Wire;
 
 namespace Cluster.Storage.Log;
 
@@ -52,6 +52,11 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         {
             return null; // truncated during the read
         }
+        catch (WalCorruptException error) when (error.Notice is null)
+        {
+            segment.Checked.Suspect(error.Offset);
+            throw;
+        }
         finally
         {
             segment.Release();
@@ -76,11 +81,9 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
             return false;
         try
         {
-            return segment.File is { } file
-                && location.Offset + location.Length <= segment.WrittenBytes
-                && (mayBlock
-                ? file.Read(location.Offset + offset, destination) == destination.Length
-                : file.TryReadCached(location.Offset + offset, destination));
+            var at = location.Offset + offset;
+            return location.Offset + location.Length <= segment.WrittenBytes
+                && (mayBlock ? segment.Checked.TryRead(at, destination) : segment.Checked.TryReadCached(at, destination));
         }
         finally
         {
@@ -102,7 +105,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         BatchHeader header;
         while (true)
         {
-            if (offset >= end || segment.File!.Read(offset, start) < start.Length || !BatchHeader.TryRead(start, out header)
+            if (offset >= end || !segment.Checked.TryRead(offset, start) || !BatchHeader.TryRead(start, out header)
                 || header.SegmentId != segment.Header.SegmentId || header.First != next)
                 throw new WalCorruptException(segment.Path, offset, wanted, "invalid batch header");
             if (header.Last >= wanted)
@@ -113,14 +116,14 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         }
 
         var length = (int)Math.Min(end - offset, Math.Max(header.Length, (long)maxBytes + DiskWindowBytes));
-        var bytes = ArrayPool<byte>.Shared.Rent(length);
+        var bytes = LargeArrays.Rent(length);
         var slice = new LogSlice(bytes);
         try
         {
             var window = bytes.AsSpan(0, segment.File!.Read(offset, bytes.AsSpan(0, length)));
             if (maxBytes >= PrefetchFromBytes)
                 segment.File.Prefetch(offset + window.Length, Math.Min(end - offset - window.Length, PrefetchWindows * (long)length));
-            Take(segment, offset, window, slice, wanted, maxBytes, digest);
+            Take(segment, offset, window, slice, wanted, maxBytes, (header.First, digest));
             if (slice.Length == 0)
                 throw new WalCorruptException(segment.Path, offset, wanted, "batch checksum mismatch");
             return slice;
@@ -134,15 +137,17 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
 
     /// <summary>Puts the records of the whole, valid batches at the start of the window into the slice, until it is full.</summary>
     private static void Take(
-        Segment segment, long fileOffset, ReadOnlySpan<byte> window, LogSlice slice, Lsn wanted, int maxBytes, ulong digestBefore)
+        Segment segment, long fileOffset, ReadOnlySpan<byte> window, LogSlice slice, Lsn wanted, int maxBytes, (Lsn, ulong) start)
     {
+        var (next, digestBefore) = start;
         var walk = new SliceWalk(slice, wanted, maxBytes);
         var at = 0;
         var goOn = true;
         while (goOn && BatchHeader.TryRead(window[at..], out var header) && header.Length <= window.Length - at)
         {
             var batch = window.Slice(at, header.Length);
-            if (header.SegmentId != segment.Header.SegmentId || !BatchHeader.HasValidChecksum(batch) || !RecordsFit(header, batch))
+            if (header.SegmentId != segment.Header.SegmentId || header.First != next || !BatchHeader.HasValidChecksum(batch)
+                || !RecordsFit(header, batch))
                 throw new WalCorruptException(segment.Path, fileOffset + at, header.First, "batch checksum mismatch");
             var batchEnd = at + header.Length;
             goOn = walk.Continue(0, window[..batchEnd], at, header.First);
@@ -158,7 +163,7 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
                 slice.Digest = SliceWalk.Digest(window, at, place + RecordView.LengthAt(window[place..]), digestBefore);
             }
 
-            digestBefore = header.Digest;
+            (next, digestBefore) = (header.Last.Next, header.Digest);
             at = batchEnd;
         }
     }

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Cluster.Actors.Wire;
 
 namespace Cluster.Storage.Log;
 
@@ -61,7 +61,7 @@ public sealed class LogSlice : IDisposable
         _chunks.Clear();
         _ranges.Clear();
         if (_rented is not null)
-            ArrayPool<byte>.Shared.Return(_rented);
+            LargeArrays.Return(_rented);
         _rented = null;
     }
 

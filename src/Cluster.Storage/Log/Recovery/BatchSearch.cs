@@ -1,4 +1,4 @@
-using System.Buffers;
+using Cluster.Actors.Wire;
 using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
@@ -12,10 +12,10 @@ internal static class BatchSearch
     /// The offset of the segment's first batch at or after <paramref name="from"/> that has a valid checksum and matches the predicate, or
     /// null.
     /// </summary>
-    public static long? First(IDataFile file, long from, ulong segmentId, Func<BatchHeader, bool> wanted)
+    public static long? First(IDataFile file, long from, ulong? segmentId, Func<BatchHeader, bool> wanted)
     {
         ReadOnlySpan<byte> magic = [(byte)'C', (byte)'L', (byte)'B', (byte)'1'];
-        var window = ArrayPool<byte>.Shared.Rent(WindowBytes);
+        var window = LargeArrays.Rent(WindowBytes);
         try
         {
             for (var offset = from; ;)
@@ -30,7 +30,8 @@ internal static class BatchSearch
                         break;
                     at += hit;
                     if (BatchHeader.TryRead(window.AsSpan(at, BatchHeader.Bytes), out var header)
-                        && header.SegmentId == segmentId && wanted(header) && HasValidChecksum(file, offset + at, header.Length))
+                        && header.SegmentId == (segmentId ?? header.SegmentId) && wanted(header)
+                        && HasValidChecksum(file, offset + at, header.Length))
                         return offset + at;
                     at++;
                 }
@@ -41,7 +42,7 @@ internal static class BatchSearch
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(window);
+            LargeArrays.Return(window);
         }
     }
 
@@ -49,14 +50,14 @@ internal static class BatchSearch
     {
         if (offset + length > file.Length)
             return false;
-        var batch = ArrayPool<byte>.Shared.Rent(length);
+        var batch = LargeArrays.Rent(length);
         try
         {
             return file.Read(offset, batch.AsSpan(0, length)) == length && BatchHeader.HasValidChecksum(batch.AsSpan(0, length));
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(batch);
+            LargeArrays.Return(batch);
         }
     }
 }

@@ -115,7 +115,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
                 return Torn(names, index, null, file, index == 0 ? name.First : Last.Next, 0, null, damage);
             if (index == 0)
                 BeginWith(header, path);
-            segment = new Segment(Segments.NextNumber(), header);
+            segment = new Segment(Segments.NextNumber(), header, options.Damage);
             segment.Attach(file, path);
             if ((index == names.Count - 1 || names[index + 1].First == name.Last.Next) && TryRestore(segment, name, replay))
             {
@@ -184,7 +184,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
                 Terms.Append(start.Term, start.First);
         }
 
-        segment.Restored(name.Last, length, summary.Batches);
+        segment.Restored(name.Last, length, summary.Batches, summary.DigestAfter);
         segment.IsSealed = true;
         Last = name.Last;
         LastTerm = summary.LastTerm;
@@ -234,7 +234,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             }
             else
             {
-                segment.Written(header.First, header.Last, offset, header.Length, digestBefore);
+                segment.Written(header.First, header.Last, offset, batch, digestBefore);
             }
 
             _watch.Advance(header.Length);

@@ -45,7 +45,7 @@ internal sealed class UnsyncedTailCopy(ShardLogOptions options, Lsn synced, Segm
         (header with { SegmentId = target.Header.SegmentId, SyncedThrough = Lsn.Min(header.SyncedThrough, _synced) }).Write(bytes);
         var offset = target.WrittenBytes;
         options.Environment.WithReserve(forState: false, () => target.File!.Write(offset, bytes));
-        target.Written(header.First, header.Last, offset, bytes.Length, digestBefore);
+        target.Written(header.First, header.Last, offset, bytes, digestBefore);
         return offset;
     }
 
@@ -107,7 +107,7 @@ internal sealed class UnsyncedTailCopy(ShardLogOptions options, Lsn synced, Segm
 
         var header = source.Header.WithStart(options.Environment.RandomId(), first, digestBefore, termBefore);
         var file = _files.Open(CopyPath, FileOpening.Replace);
-        Segment = new Segment(segments.NextNumber(), header);
+        Segment = new Segment(segments.NextNumber(), header, options.Damage);
         Segment.Attach(file, CopyPath);
         var bytes = new byte[SegmentHeader.Bytes];
         header.Write(bytes);

@@ -1,6 +1,7 @@
-using System.Buffers;
+using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Log;
 
@@ -15,7 +16,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
     /// <summary>The read-ahead distance.</summary>
     private const int PrefetchBytes = 8 << 20;
 
-    private byte[] _window = ArrayPool<byte>.Shared.Rent(WindowFor(file.Length));
+    private byte[] _window = LargeArrays.Rent(WindowFor(file.Length));
     private long _windowStart;
     private int _windowLength;
 
@@ -61,9 +62,12 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         return true;
     }
 
+    /// <summary>Continues after an extent that is not read.</summary>
+    public void Skip(Extent extent) => (Offset, NextLsn, Digest, Damage) = (extent.End, extent.Last.Next, extent.DigestAfter, null);
+
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_window);
+        LargeArrays.Return(_window);
         _window = [];
     }
 
@@ -121,8 +125,8 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         needed = (int)Math.Min(needed, available);
         if (needed > _window.Length)
         {
-            ArrayPool<byte>.Shared.Return(_window);
-            _window = ArrayPool<byte>.Shared.Rent(needed);
+            LargeArrays.Return(_window);
+            _window = LargeArrays.Rent(needed);
         }
 
         _windowStart = Offset;
@@ -133,7 +137,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
 
     private bool IsZeroToEnd()
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(WindowFor(file.Length - Offset));
+        var buffer = LargeArrays.Rent(WindowFor(file.Length - Offset));
         try
         {
             for (var offset = Offset; ;)
@@ -148,7 +152,7 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            LargeArrays.Return(buffer);
         }
     }
 }

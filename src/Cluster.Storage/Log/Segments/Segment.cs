@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Log;
 
@@ -6,7 +7,7 @@ namespace Cluster.Storage.Log;
 /// The in-memory state of a segment file. The log's owner decides its layout; the writer creates, extends and seals it. Readers on any
 /// thread call <see cref="TryAcquire"/>, which keeps the file readable until they release it, even if it is unlinked.
 /// </summary>
-internal sealed class Segment(int number, SegmentHeader header)
+internal sealed class Segment(int number, SegmentHeader header, DamageList damage)
 {
     private readonly Lock _gate = new();
     private readonly List<SeekEntry> _seek = [];
@@ -32,10 +33,12 @@ internal sealed class Segment(int number, SegmentHeader header)
     /// <summary>End of the last batch written. Any thread.</summary>
     public long WrittenBytes => Volatile.Read(ref _writtenBytes);
 
-    /// <summary>Null until the writer has created the file.</summary>
-    public IDataFile? File { get; private set; }
+    /// <summary>Null until the writer has created the file. Whoever reads from it verifies whole batches.</summary>
+    public IDataFile? File => Checked.File;
 
-    public string Path { get; set; } = "";
+    public CheckedFile Checked { get; } = new((uint)number, header.SegmentId, new ExtentTable(), damage);
+
+    public string Path { get => Checked.Path; set => Checked.Path = value; }
 
     public bool IsSealed { get; set; }
 
@@ -44,12 +47,16 @@ internal sealed class Segment(int number, SegmentHeader header)
         Volatile.Write(ref _last, header.First.Value - 1);
         Volatile.Write(ref _writtenBytes, SegmentHeader.Bytes);
         Path = path;
-        File = file;
+        Checked.File = file;
+        Span<byte> bytes = stackalloc byte[SegmentHeader.Bytes];
+        header.Write(bytes);
+        Checked.Extents.Add(Extent.OfFrame(0, bytes));
     }
 
     /// <summary>Notes that a batch is now in the file. Called by the writer or by recovery.</summary>
-    public void Written(Lsn first, Lsn last, long offset, int length, ulong digestBefore)
+    public void Written(Lsn first, Lsn last, long offset, ReadOnlySpan<byte> batch, ulong digestBefore)
     {
+        Checked.Extents.AddBatch(offset, batch, digestBefore);
         lock (_gate)
         {
             if (_seek.Count == 0 || offset - _seek[^1].Offset >= SeekStepBytes)
@@ -57,13 +64,26 @@ internal sealed class Segment(int number, SegmentHeader header)
         }
 
         // Order matters: a reader that sees the LSN must also see its bytes. Truncation uses the reverse order.
-        Volatile.Write(ref _writtenBytes, offset + length);
+        Volatile.Write(ref _writtenBytes, offset + batch.Length);
         Volatile.Write(ref _last, last.Value);
     }
 
     /// <summary>Sets the end of a segment that recovery restored without reading it.</summary>
-    public void Restored(Lsn last, long length, IReadOnlyList<BatchPlace> batches)
+    public void Restored(Lsn last, long length, IReadOnlyList<BatchPlace> batches, ulong digestAfter)
     {
+        var from = new BatchPlace(First, SegmentHeader.Bytes, header.DigestBefore);
+        foreach (var to in batches.Append(new BatchPlace(last.Next, length, digestAfter)).Where(to => to.Offset > from.Offset))
+        {
+            Checked.Extents.Add(new Extent(ExtentKind.Batches, from.Offset, (int)(to.Offset - from.Offset))
+            {
+                First = from.First,
+                Last = to.First - 1,
+                DigestBefore = from.DigestBefore,
+                DigestAfter = to.DigestBefore,
+            });
+            from = to;
+        }
+
         lock (_gate)
         {
             foreach (var batch in batches)

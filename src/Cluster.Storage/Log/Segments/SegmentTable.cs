@@ -27,6 +27,7 @@ internal sealed class SegmentTable
     {
         lock (_gate)
             Volatile.Write(ref _segments, [.. _segments.Where(other => other != segment)]);
+        segment.Checked.Retire();
         segment.Release();
     }
 
@@ -40,7 +41,10 @@ internal sealed class SegmentTable
         }
 
         foreach (var segment in all)
+        {
+            segment.Checked.Retire();
             segment.Release();
+        }
     }
 
     /// <summary>Acquires a reference to the segment, or returns null if it is gone.</summary>

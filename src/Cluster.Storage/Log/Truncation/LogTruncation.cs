@@ -45,7 +45,12 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
             _intent = intent;
         }
 
-        _intent.Apply(_environment.Files, options.Folder, writer.State, _environment.CrashPoints);
+        foreach (var later in segments.Current.Where(segment => segment.First > keep))
+            later.Checked.Retire();
+        if (Array.Find(segments.Current, segment => segment.First == _intent.Shortened) is { } shortened)
+            shortened.Checked.Truncate(_intent.Length, keep, _digest, Apply);
+        else
+            Apply();
         Adopt(keep, _intent);
         if (_tail is not null)
             _environment.Events.SuffixTruncated(options.Shard, keep, last, _tail);
@@ -53,6 +58,8 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
             _environment.Events.SuffixTruncatedUnsaved(options.Shard, options.Folder, keep, last, _unsavedBecause);
         return _digest;
     }
+
+    private void Apply() => _intent!.Apply(_environment.Files, options.Folder, writer.State, _environment.CrashPoints);
 
     private void SettleTail(Term term)
     {
@@ -165,7 +172,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         var start = new byte[BatchHeader.Bytes];
         while (true)
         {
-            segment.File!.Read(offset, start);
+            segment.Checked.TryRead(offset, start);
             Invariant.Check(BatchHeader.TryRead(start, out var header), "the batch to truncate is readable");
             if (header.Last < keep)
             {
@@ -182,7 +189,7 @@ internal sealed class LogTruncation(ShardLogOptions options, SegmentTable segmen
         TruncationIntent whole, Segment segment, long offset, BatchHeader header, Lsn keep, ulong digest)
     {
         var batch = new byte[header.Length];
-        segment.File!.Read(offset, batch);
+        segment.Checked.TryRead(offset, batch);
         Invariant.Check(BatchHeader.HasValidChecksum(batch), "the batch to truncate is valid");
         var kept = header.ShortenedTo(keep, batch) with { Digest = digest };
         kept.Write(batch);

@@ -19,6 +19,9 @@ public enum AppendRefusal : byte
 
     /// <summary>A key, a value or the whole record exceeds its limit.</summary>
     TooLarge,
+
+    /// <summary>The memory budget has no room for it.</summary>
+    NoMemory,
 }
 
 /// <summary>The LSN of an appended record, or why there is none.</summary>

@@ -223,7 +223,7 @@ internal sealed unsafe class LogAppender(
             LastTerm,
             options.ClusterId,
             (options.Environment.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
-        _segment = new Segment(segments.NextNumber(), header);
+        _segment = new Segment(segments.NextNumber(), header, options.Damage);
         segments.Add(_segment);
         _segmentEnd = SegmentHeader.Bytes;
         _segmentEnds = false;

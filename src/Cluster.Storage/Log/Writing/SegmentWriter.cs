@@ -179,7 +179,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         segment.File!.Write(start, CollectionsMarshal.AsSpan(_ranges));
         _fileBytes = fileEnd;
         foreach (var batch in batches)
-            segment.Written(batch.First, batch.Last, batch.FileOffset, batch.Length, batch.DigestBefore);
+            segment.Written(batch.First, batch.Last, batch.FileOffset, batch.Chunk.Span(batch.Start, batch.Length), batch.DigestBefore);
         log.NoteWritten(last.Last);
         log.NoteBytes(recordBytes);
         _environment.CrashPoints.Reached("batch.written");

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
 using Akka.TestKit;
 using Xunit;
 
@@ -128,14 +129,31 @@ public abstract class JournalConformance : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void A_deletion_of_an_unknown_id_is_no_error() => Delete(10);
 
-    [Fact]
-    public void Of_two_writers_that_gave_the_same_numbers_the_newer_one_is_replayed()
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    [InlineData(9, false)]
+    public void A_writer_that_another_has_overtaken_fails_and_stores_nothing(int number, bool deleted)
     {
-        Write(1, 3);
-        string newer = Guid.NewGuid().ToString();
-        WriteAll(Pid, newer, [[Event(3, "b-3", writer: newer)], [Event(4, "b-4", writer: newer)]]);
-        var replayed = Replay(1, long.MaxValue, long.MaxValue, expectedHighest: 4);
-        Assert.Equal(["a-1", "a-2", "b-3", "b-4"], Texts(replayed));
+        Write(1, 2);
+        WriteAll(Pid, "b", [[Event(3, "b-3", writer: "b")]]);
+        if (deleted) Delete(3);
+        foreach (var stale in new[] { Event(number, "a"), Event(3, "c", writer: "c") })
+        {
+            Journal.Tell(new WriteMessages([new AtomicWrite(stale)], Probe.Ref, 1), Probe.Ref);
+            Probe.ExpectMsg<WriteMessagesFailed>();
+            Assert.Contains("another actor", Probe.ExpectMsg<WriteMessageFailure>().Cause.Message, StringComparison.Ordinal);
+        }
+
+        WriteAll(Pid, "b", [[Event(4, "b-4", writer: "b")]]);
+        Assert.Equal(deleted ? ["b-4"] : ["a-1", "a-2", "b-3", "b-4"], Texts(Replay(1, long.MaxValue, long.MaxValue, expectedHighest: 4)));
+    }
+
+    [Fact]
+    public void A_tagged_event_is_replayed_without_its_wrapper()
+    {
+        WriteAll(Pid, _writer, [[Event(1, "").WithPayload(new Tagged(new TextEvent("a-1"), ["red", "é"]))]]);
+        Assert.Equal(["a-1"], Texts(Replay(1, 1, 1, expectedHighest: 1)));
     }
 
     [Fact]

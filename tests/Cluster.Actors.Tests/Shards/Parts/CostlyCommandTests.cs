@@ -46,7 +46,7 @@ public sealed class CostlyCommandTests : PartTestKit
 
     [Theory]
     [InlineData("for i = 1, 50 do redis.call('del', 'k'); redis.call('setrange', 'k', 500000, 'x') end")]
-    [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, 0) end")]
+    [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, -1) end")]
     public void A_script_that_copies_large_strings_leaves_the_actor(string script)
     {
         Parts.Executor.Execute(Calls(1, "eval", script, "0"));

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-/// <summary>Collections with several levels of branches, which an evaluator keeps between commands (C28) and prefetches.</summary>
+/// <summary>Collections with several levels of branches, which an evaluator keeps between commands (C28).</summary>
 public sealed class DeepCollectionTests : PartTestKit
 {
     private const string PushAndFail = "redis.call('lpush', KEYS[1], 'lost'); return string.rep('x', 1e9)";
@@ -99,7 +99,7 @@ public sealed class DeepCollectionTests : PartTestKit
     [InlineData("a truncation")]
     [InlineData("a failed script")]
     [InlineData("a rename")]
-    public void A_kept_sorted_set_has_the_ranks_that_are_in_the_log_after(string change)
+    public void A_deep_sorted_set_has_the_ranks_that_are_in_the_log_after(string change)
     {
         const string addAndFail = "for i = 1, #ARGV, 2 do redis.call('zadd', KEYS[1], ARGV[i], ARGV[i + 1]) end; string.rep('x', 1e9)";
         string[] members = [.. Enumerable.Range(0, 2400).Select(_ => NewElement())];
@@ -120,54 +120,6 @@ public sealed class DeepCollectionTests : PartTestKit
         if (change == "a truncation") Store.TruncateAfter(keep, Assert.Null);
         Node.RunDiskWork();
         AssertRanks(stride: change is "a truncation" or "a failed script" ? 2 : 1);
-    }
-
-    [Fact]
-    public void Prefetching_accepts_any_arguments_and_any_bytes_in_the_place_of_a_head()
-    {
-        var random = new Random(1);
-        Run(["rpush", "list", .. Enumerable.Range(0, 400).Select(_ => NewElement())]);
-        for (int round = 0; round < 5000; round++)
-        {
-            var batch = CommandBatch.Rent();
-            foreach (string key in (string[])["a", "b", "c"])
-            {
-                byte[] head = random.GetItems<byte>([0, 1, 2, 3, 5, 7, 127, 128, 255], random.Next(70));
-                if (head.Length > 0) head[0] = 1;
-                Store.AppendPut(new Term(1), 1, default, TestClient.Bytes(key), head, 0, tag: 9);
-                TestClient.AddCall(batch, [random.Next(2) == 0 ? "lpush" : "eval", .. random.GetItems([key, "list", ""], random.Next(5))]);
-            }
-
-            _evaluator.Prefetch.Fetch(batch, 0, batch.Count);
-            batch.Release();
-            CommitAll();
-        }
-
-        Assert.Equal(":400", Run(["llen", "list"])[0]);
-    }
-
-    [Fact]
-    public void Prefetching_for_a_kept_sorted_set_accepts_any_arguments_and_changes_no_rank()
-    {
-        var random = new Random(1);
-        string[] members = [.. Enumerable.Range(0, 1500).Select(_ => NewElement())];
-        Run(["zadd", "z", .. members.Index().SelectMany(x => new[] { Text(x.Index), x.Item })]);
-        CommitAll();
-        for (int rank = 0; rank < members.Length; rank++)
-        {
-            var batch = CommandBatch.Rent();
-            string[] words = ["", "nan", "-inf", "7", "xx", members[random.Next(members.Length)]];
-            foreach (string name in random.GetItems<string>(["zadd", "zrem", "zincrby", "eval"], 40))
-                TestClient.AddCall(batch, [name, "z", .. random.GetItems(words, random.Next(4))]);
-            _evaluator.Prefetch.Fetch(batch, 0, batch.Count);
-            Assert.Equal($":{rank}", Run(["zrank", "z", members[rank]])[0]);
-            batch.Release();
-        }
-
-        var move = CommandBatch.Rent();
-        TestClient.AddCall(move, ["zrem", "z", "m"]);
-        Assert.True(new OrderPreview(_evaluator.Keyspace).Concerns(move.CallArguments(0)));
-        move.Release();
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
@@ -214,13 +166,12 @@ public sealed class DeepCollectionTests : PartTestKit
 
     private string[] Evaluate(CommandEvaluator evaluator, CommandBatch batch)
     {
-        var dependency = ReplyDependency.None;
-        ValueFetch? fetched = null;
         batch.Owner = this;
-        for (int next = 0; (next = evaluator.Evaluate(batch, next, new Term(1), fetched, ref dependency)) < batch.Count;)
+        for (var held = new HeldBatch(batch); evaluator.Evaluate(batch, new Term(1), held) is { Need: not Need.Nothing } evaluation;)
         {
-            fetched = evaluator.TakeWanted();
-            Assert.True(fetched?.TryStart(new HeldBatch(batch), Node, Node));
+            held.Advance(evaluation);
+            held.Fetch = evaluation.Wanted;
+            Assert.True(held.Fetch?.TryStart(held, Node, Node));
             Node.RunDiskWork();
         }
 

@@ -32,6 +32,7 @@ public sealed class LongCommandTests : PartTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G35")]
     public void It_is_stopped_without_effects_before_the_write_timeout()
     {
         Commit();
@@ -43,6 +44,7 @@ public sealed class LongCommandTests : PartTestKit
     }
 
     [Fact]
+    [Trait("Guarantee", "G35")]
     public void Its_result_is_dropped_if_the_leadership_has_ended()
     {
         Commit();

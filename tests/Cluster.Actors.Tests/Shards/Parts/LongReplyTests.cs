@@ -49,6 +49,7 @@ public sealed class LongReplyTests : PartTestKit
         select new object[] { neighbour, form % 2 == 0, form / 2 == 0 };
 
     [Theory, MemberData(nameof(Pipelines))]
+    [Trait("Guarantee", "G38")]
     public void A_retried_pop_returns_its_element_beside_other_long_replies(string neighbour, bool popsFirst, bool inTransaction)
     {
         Action<CommandBatch> alone = b => AddCall(b, "lpop", "queue"), pop = inTransaction ? b => AddTransaction(b, alone) : alone;
@@ -61,11 +62,38 @@ public sealed class LongReplyTests : PartTestKit
         Assert.Equal(last, Store.LastLsn);
     }
 
-    /// <summary>Its cluster may be below the feature level of pages.</summary>
-    [Fact]
-    public void A_pipeline_of_string_commands_writes_no_page()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public void A_script_that_only_publishes_is_not_run_again_by_a_retry(int copies)
     {
-        Execute(Neighbours["transaction of strings"] + Neighbours["many replies that each fit"]);
+        string script = $"redis.call('publish', 'news', 'x') return redis.call('lindex', KEYS[1], 0):rep({copies})";
+        Action<CommandBatch> publish = b => AddCall(b, "eval", script, "1", "queue");
+        string[] replies = Execute(publish);
+        Assert.Contains("first", replies[0]);
+        Assert.True(Store.AppendDelete(Core.Term, Store.Stamp(Node.Services.Hybrid), session: default, "queue"u8).Appended);
+        Assert.Equal(replies, Retry(publish));
+    }
+
+    [Theory]
+    [InlineData("GETDEL")]
+    [InlineData("SET GET")]
+    [InlineData("transaction of strings")]
+    [InlineData("many replies that each fit")]
+    [Trait("Guarantee", "G38")]
+    public void A_retried_write_of_strings_returns_the_old_value(string name)
+    {
+        string[] replies = Execute(Neighbours[name]);
+        Assert.Contains(Long[..200], replies[^1]);
+        Assert.Equal(replies, Retry(Neighbours[name]));
+    }
+
+    [Fact]
+    public void No_reply_gets_a_page_below_the_feature_level_of_pages()
+    {
+        var batch = Stamped(Neighbours["SET GET"] + Neighbours["many replies that each fit"], 2);
+        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum) { AllowsPages = () => false };
+        Assert.Equal(batch.Count, evaluator.Evaluate(batch, Core.Term).Next);
         Assert.False(Store.MayHavePages);
     }
 
@@ -113,14 +141,14 @@ public sealed class LongReplyTests : PartTestKit
     /// <summary>As at the next leader, which has only the log.</summary>
     private string[] Retry(Action<CommandBatch> fill)
     {
-        var (batch, dependency) = (Stamped(fill, _sequence), ReplyDependency.None);
+        var batch = Stamped(fill, _sequence);
         batch.MayBeAppended = true;
         var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
-        ValueFetch? fetched = null;
-        for (int next = 0; (next = evaluator.Evaluate(batch, next, Core.Term, fetched, ref dependency)) < batch.Count;)
+        for (var held = new HeldBatch(batch); evaluator.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
         {
-            fetched = evaluator.TakeWanted();
-            Assert.True(fetched?.TryStart(new HeldBatch(batch), Node, Node));
+            held.Advance(evaluation);
+            held.Fetch = evaluation.Wanted;
+            Assert.True(held.Fetch?.TryStart(held, Node, Node));
             Node.RunDiskWork();
         }
 

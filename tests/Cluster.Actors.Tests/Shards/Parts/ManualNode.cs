@@ -85,11 +85,8 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
 
     public void Post(object message) => Mailbox.Enqueue(message);
 
-    public void Info(string text) => Lines.Add(text);
-
-    public void Warning(string text) => Lines.Add(text);
-
-    public void Error(Exception? cause, string text) => Lines.Add(text);
+    public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields) =>
+        Lines.Add(ShardJournal.TextOf(template, fields));
 
     public bool Vouch(Guid node, int shard, long term) => node != WithoutLink && VouchedTo.Add(node);
 

@@ -45,6 +45,7 @@ public sealed class ScriptRunTests : PartTestKit
         Assert.Equal(2, Run(script, script.Replace("1, 1", "2, 1", StringComparison.Ordinal)).Records);
 
     [Fact]
+    [Trait("Guarantee", "G38")]
     public void Scripts_whose_replies_one_record_could_not_keep_get_a_record_each() =>
         Assert.Equal(2, Run(Count, "redis.call('hincrby', KEYS[1], 'n', 1); return string.rep('x', 3000000)").Records);
 
@@ -54,6 +55,7 @@ public sealed class ScriptRunTests : PartTestKit
     [InlineData("other", 1, "eval", Count, "1", "key")]
     [InlineData("key", 0, "eval", Count, "1", "key")]
     [InlineData("other", 0, "eval", "redis.call('hset', KEYS[1], 'f', 'v'); return redis.call('dbsize')", "1", "key")]
+    [Trait("Guarantee", "G3")]
     public void Under_local_a_run_waits_for_its_commit_only_if_it_reads_its_own_writes(string second, int early, params string[] command)
     {
         Run("redis.call('hset', 'other', 'old', 1); redis.call('hset', KEYS[1], 'old', 1)");

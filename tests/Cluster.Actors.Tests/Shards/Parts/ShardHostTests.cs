@@ -37,6 +37,32 @@ public sealed class ShardHostTests : IDisposable, IBatchOwner
     }
 
     [Fact]
+    public void A_blocked_client_outlasts_the_actor_and_is_registered_by_the_next()
+    {
+        Replace();
+        var (queue, batch) = (_node.Services.Router.QueueOf(0), CommandBatch.Rent());
+        var call = new BlockedCall(queue, timeoutMillis: 0);
+        batch.Add(CommandKind.CountReplicas);
+        (batch.Owner, batch.Blocked) = (this, call);
+        Assert.True(queue.Submit(batch));
+        RunAll();
+
+        Replace();
+        _host.Receive(new ShardInbound(ManualNode.Second, new LeaderNotice { Term = new Term(1), SentAt = 1 }));
+        RunAll();
+        Assert.False(call.IsDone);
+        Assert.Contains(_node.Sent, sent => sent.Message is ForwardRequest request && request.Batch.Owner == call);
+
+        void Replace()
+        {
+            _host.Stop();
+            _host = new ShardHost(_node.Services with { HasSuccessor = () => true }, _node.Local, _node, _node);
+            _host.Start();
+            RunAll();
+        }
+    }
+
+    [Fact]
     public void A_node_without_a_replica_never_names_itself_as_the_leader()
     {
         _host.Receive(new ShardInbound(ManualNode.Second, new NotAMemberMessage(5, 1)));

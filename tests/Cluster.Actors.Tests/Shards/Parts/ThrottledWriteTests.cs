@@ -3,25 +3,67 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
-public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { QuorumWritersBytesPerSecond = 100 })
+public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { BacklogBytesMin = 100 })
 {
     [Fact]
     public void A_write_that_a_slow_quorum_has_held_is_rejected_before_too_little_time_is_left_for_its_commit()
     {
         Lead();
         Parts.Executor.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
-        for (int tick = 0; tick < 12; tick++)
-        {
-            Node.Advance(seconds: 0.25);
-            Parts.Throttle.Update(slowestResync: null, Now);
-        }
-
-        while (Parts.Throttle.MayWrite()) Parts.Executor.Execute(Batch(CommandKind.Set, "admitted"u8, new byte[8000]));
         Parts.Executor.Execute(Batch(CommandKind.Set, "held"u8, "value"u8));
         Parts.Executor.Tick(Now + 2_400_000);
         Assert.DoesNotContain(Replies, TestClient.IsRefusal);
         Parts.Executor.Tick(Now + 2_600_000);
         Assert.Single(Replies, TestClient.IsRefusal);
         Assert.False(Store.Find("held"u8).Found);
+    }
+
+    [Fact]
+    public void Small_commands_that_write_much_wait_for_commits_within_their_batch()
+    {
+        var batch = BeginAppends();
+        Assert.InRange(Store.PendingBytes, 2000, 4000);
+        for (int round = 0; round < batch.Count; round++)
+        {
+            Commit();
+            Parts.Executor.ResumeHeld();
+        }
+
+        Assert.Equal(2020, batch.ReplyTo(19).Integer);
+    }
+
+    [Fact]
+    public void The_rest_of_a_pipeline_that_advances_goes_back_to_its_connection_instead_of_timing_out()
+    {
+        var batch = BeginAppends();
+        Parts.Executor.Tick(Now + 2_600_000);
+        Commit();
+        Assert.Equal(2001, batch.ReplyTo(0).Integer);
+        Assert.True(batch.IsDeferred(1));
+    }
+
+    [Fact]
+    public void Forwarded_writes_that_a_link_cannot_take_are_rejected_definitely()
+    {
+        var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, firstStream: 1, Node.Services.Time);
+        sender.LeaderIs(Second, term: 1, Now);
+        for (int i = 0; i < 5; i++) sender.Enqueue(Batch(CommandKind.Set, "key"u8, new byte[300_000]));
+        Assert.Single(Node.Sent);
+        sender.Tick(Now + 5_000_000);
+        Assert.Equal(4, Replies.Count(TestClient.IsRefusal));
+    }
+
+    private CommandBatch BeginAppends()
+    {
+        Lead();
+        Parts.Executor.Execute(Batch(CommandKind.Set, "key"u8, new byte[2000]));
+        Commit();
+        Node.Advance(seconds: 1);
+        EndTurn();
+        var batch = Batch(CommandKind.Append, "key"u8, "x"u8);
+        while (batch.Count < 20) batch.Add(CommandKind.Append, "key"u8, "x"u8);
+        batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
+        Parts.Executor.Execute(batch);
+        return batch;
     }
 }

@@ -117,8 +117,7 @@ public sealed class WaitLinesTests : PartTestKit
 
     private void Evaluate(CommandBatch batch)
     {
-        var dependency = ReplyDependency.None;
-        Assert.Equal(1, _evaluator.Evaluate(batch, 0, Core.Term, null, ref dependency));
+        Assert.Equal(1, _evaluator.Evaluate(batch, Core.Term).Next);
         _lines.Settle();
     }
 }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Cluster.Node.CommandLine;
 using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
+using Cluster.Node.Http;
 using Cluster.Sqlite.Capture;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -78,6 +79,21 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(Expand("@/s")).UnixFileMode);
         Assert.Contains("in use", (await Assert.ThrowsAsync<SettingsException>(() => StartAsync(""))).Message);
         Assert.StartsWith("200", await SendAsync("info"));
+    }
+
+    [Fact]
+    public async Task A_second_release_with_a_command_starts_and_takes_over_the_database_and_the_socket()
+    {
+        await StartAsync(OneDatabase);
+        var first = _service!;
+        await StartAsync(OneDatabase + "\nexec: app");
+        Assert.Empty(_service!.Databases.Problems);
+        Assert.True(await first.StopAsync(default));
+        Write("@/a.db");
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!(await RunAsync("sync -wait -socket @/s @/a.db")).Contains("'replicated_txid': 2"))
+            await timer.WaitForNextTickAsync(patience.Token);
     }
 
     [Fact]
@@ -243,7 +259,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         int beats = 0;
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var server = await SmallHttpServer.StartAsync(socket.LocalEndPoint!, Count, _ => socket);
+        await using var server = await HttpServer.StartAsync(socket.LocalEndPoint!, Count, _ => socket);
         await StartAsync("");
         var url = new Uri($"http://{socket.LocalEndPoint}/");
         var heartbeat = new Heartbeat(url, TimeSpan.FromHours(1), _service!.Databases, NullLogger.Instance, TimeProvider.System);
@@ -275,7 +291,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var node = await SmallHttpServer.StartAsync(
+        await using var node = await HttpServer.StartAsync(
             socket.LocalEndPoint!, context => context.Response.WriteAsync(Expand("{'files':[]}")), _ => socket);
         Assert.Matches(expected, await RunAsync($"{verb} cluster://{socket.LocalEndPoint}/typo"));
     }

@@ -56,6 +56,7 @@ public class SqliteConfigTests
     [Theory]
     [InlineData("exec: a\n\tregion: b", "f:2: invalid YAML: indent with spaces")]
     [InlineData("dbs: [{ path: a, replica: { url: 's3:/b/x' } }]", "not 's3:/'")]
+    [InlineData("exec: a\nregion:\u00a0b\naddr: c", "f:2: invalid YAML: replace the no-break")]
     [InlineData("dbs: [", "invalid YAML")]
     [InlineData("exec: a\nexec: b", "f:2: invalid YAML")]
     [InlineData("text", "expected keys with values")]

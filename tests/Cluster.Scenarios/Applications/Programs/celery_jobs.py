@@ -8,9 +8,9 @@ import time
 from celery import Celery, chord
 from redis import RedisError
 
-from scenario import expect, report, serve, value_of
+from scenario import expect, report, serve, url_of, value_of
 
-url = f"redis://127.0.0.1:{sys.argv[1] if __name__ == '__main__' else os.environ['WORKER_PORT']}/0"
+url = url_of(sys.argv[1] if __name__ == "__main__" else os.environ["WORKER_PORT"])
 app = Celery("celery_jobs", broker=url, backend=url)
 app.conf.update(task_acks_late=True, worker_prefetch_multiplier=1, result_backend_always_retry=True, broker_channel_error_retry=True)
 app.conf.broker_transport_options = {"visibility_timeout": 30, "unacked_mutex_expire": 10}

@@ -6,6 +6,7 @@ const describe = error => error.message || error.code || error.constructor.name;
 module.exports = {
   writer: { host: '127.0.0.1', port: Number(writerPort) },
   reader: { host: '127.0.0.1', port: Number(readerPort) },
+  database: Number(process.env.DATABASE),
   isCluster: identity === 'cluster',
   valueOf: item => `item-${item}`,
   delivered: item => report('delivered', item),

@@ -3,6 +3,10 @@ import os
 import sys
 
 
+def url_of(port):
+    return f"redis://127.0.0.1:{port}/{os.environ['DATABASE']}"
+
+
 def value_of(item):
     return f"item-{item}"
 

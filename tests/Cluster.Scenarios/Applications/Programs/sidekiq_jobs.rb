@@ -13,7 +13,7 @@ def expect(what, expected, actual)
   report("wrong", "#{what}: #{actual} instead of #{expected}") unless expected == actual
 end
 
-def at(port) = { url: "redis://127.0.0.1:#{port}/0", network_timeout: 30 }
+def at(port) = { url: "redis://127.0.0.1:#{port}", network_timeout: 30 }
 
 class ItemJob
   include Sidekiq::Job
@@ -21,14 +21,22 @@ class ItemJob
 
   FAILED = Set.new
 
-  def perform(item)
-    raise "first attempt" if (item % 50).zero? && FAILED.add?(item)
+  def perform(item, may_fail = true)
+    raise "first attempt" if may_fail && (item % 50).zero? && FAILED.add?(item)
 
     report("delivered", item)
   end
 end
 
 def put(item) = (item % 5).zero? ? ItemJob.perform_in(1, item) : ItemJob.perform_async(item)
+
+def put_reliable(item) = ItemJob.perform_in((item % 5).zero? ? 1 : 0, item, false)
+
+def stop_server(_)
+  Process.kill("TERM", $server)
+  Process.wait($server)
+  $server = nil
+end
 
 def tour(number)
   queue = Sidekiq::Queue.new("idle-#{number}")
@@ -50,12 +58,12 @@ end
 
 unless Sidekiq.server?
   Sidekiq.configure_client { |config| config.redis = at(ARGV[0]) }
-  server = spawn({ "SERVER_PORT" => ARGV[1] }, "sidekiq -r ./sidekiq_jobs.rb -C sidekiq.yml", chdir: __dir__, in: File::NULL)
+  $server = spawn({ "SERVER_PORT" => ARGV[1] }, "sidekiq -r ./sidekiq_jobs.rb -C sidekiq.yml", chdir: __dir__, in: File::NULL)
   $stdin.each_line do |line|
     request, number = line.split
     report("ok", send(request, Integer(number)))
   rescue StandardError => e
     report("failed", "#{e.class}: #{e.message}")
   end
-  Process.kill("KILL", server)
+  Process.kill("KILL", $server) if $server
 end

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using Cluster.Storage.Archive.Age;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Age;
@@ -134,7 +135,7 @@ public sealed class AgeTests
         Assert.Equal(new byte[zeros], Decrypt(File.ReadAllBytes(ArchiveSamples.Fixture("age-cli", name)), [.. identities]));
     }
 
-    [ToolFact("age", "age-keygen")]
+    [Fact, Trait("Tier", "2")]
     public void Files_round_trip_with_the_age_tool_in_both_directions()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-age-").FullName;
@@ -155,11 +156,11 @@ public sealed class AgeTests
     }
 
     /// <summary>The project's own vectors (C2SP/CCTV).</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void The_official_test_vectors_give_their_expected_results()
     {
         var judged = 0;
-        foreach (var path in Directory.EnumerateFiles(ArchiveSamples.Fixture("age-testkit")))
+        foreach (var path in Directory.EnumerateFiles(OutsideData.PathOf("age-testkit")))
         {
             var (fields, file) = Vector(File.ReadAllBytes(path));
             var identities =

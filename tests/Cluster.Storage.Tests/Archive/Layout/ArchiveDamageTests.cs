@@ -82,6 +82,7 @@ public sealed class ArchiveDamageTests
 
     /// <summary>With both the content and its side object gone, only the other objects reveal the loss.</summary>
     [Fact]
+    [Trait("Guarantee", "G41")]
     public async Task Records_lost_together_with_their_side_object_are_reported_as_a_hole()
     {
         var sound = ArchiveBench.Small(ArchiveEncoding.Lz4);

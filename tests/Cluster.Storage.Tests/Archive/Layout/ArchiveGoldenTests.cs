@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -9,6 +10,18 @@ namespace Cluster.Storage.Tests.Archive.Layout;
 /// <summary>An archive that version 1 wrote, under tests/fixtures/archive-v1: never changed, only added to.</summary>
 public sealed class ArchiveGoldenTests
 {
+    [Fact]
+    public async Task An_archive_with_two_branches_verifies_and_keeps_them_apart()
+    {
+        var retries = ArchiveBench.Retries;
+        await using var store = StoreAddress.Parse(ArchiveSamples.Fixture("archive-v1-branches")).OpenForReading(retries);
+        var root = Assert.Single(await ArchiveRoots.FindAsync(store, "", default));
+        var verified = await ArchiveVerifier.VerifyAsync(store, root, new ArchiveVerifyOptions { Retries = retries });
+
+        Assert.All(verified.Findings, static finding => Assert.True(finding.IsNotice));
+        Assert.Equal([0, 1], verified.Shards[1].Branches.Select(static branch => branch.Newest!.Branch));
+    }
+
     [Fact]
     public async Task An_archive_of_version_1_verifies_and_restores()
     {

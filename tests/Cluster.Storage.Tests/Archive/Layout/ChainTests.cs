@@ -31,6 +31,7 @@ public sealed class ChainTests
 
     /// <summary>Uses random objects with any overlap, in any order.</summary>
     [Fact]
+    [Trait("Guarantee", "G41")]
     public void A_chain_covers_exactly_the_contiguous_records_from_its_start()
     {
         for (var seed = 0; seed < 200; seed++)

@@ -59,7 +59,7 @@ public sealed class Lz4Tests
         }
     }
 
-    [ToolFact("lz4")]
+    [Fact, Trait("Tier", "2")]
     public void The_lz4_tool_reads_our_frames()
     {
         var plain = Plain();

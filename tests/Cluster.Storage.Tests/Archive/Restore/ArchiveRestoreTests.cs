@@ -14,6 +14,7 @@ public sealed class ArchiveRestoreTests
     [Theory]
     [InlineData(ArchiveEncoding.Plain, 1)]
     [InlineData(Both, 2)]
+    [Trait("Guarantee", "G41")]
     public async Task A_restore_reproduces_the_state_at_each_recorded_microsecond(ArchiveEncoding encoding, int seed)
     {
         using var archive = new RealArchive(new MemoryObjectStore(), encoding, -1, 0, 1);
@@ -50,6 +51,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G41")]
     public async Task A_time_out_of_range_is_rejected_with_the_restorable_range()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0);
@@ -124,6 +126,7 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G42")]
     public async Task A_restore_rejects_a_folder_that_is_not_empty()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Plain, -1, 0);
@@ -137,6 +140,7 @@ public sealed class ArchiveRestoreTests
 
     /// <summary>Crashes at every point that a restore passes.</summary>
     [Fact]
+    [Trait("Guarantee", "G42")]
     public async Task A_crashed_restore_blocks_node_startup_and_can_be_resumed()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
@@ -197,6 +201,7 @@ public sealed class ArchiveRestoreTests
     [InlineData("truncate")]
     [InlineData("swap")]
     [InlineData("duplicate")]
+    [Trait("Guarantee", "G41")]
     public async Task With_one_damaged_object_a_restore_is_complete_or_rejected(string damage)
     {
         var whole = new MemoryObjectStore();

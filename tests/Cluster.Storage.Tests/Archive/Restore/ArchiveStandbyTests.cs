@@ -10,6 +10,7 @@ public sealed class ArchiveStandbyTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Guarantee", "G43")]
     public async Task A_standby_applies_all_archived_records_and_can_be_promoted(int seed)
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);

@@ -10,7 +10,7 @@ namespace Cluster.Storage.Tests.Archive.Restore;
 
 public sealed class BucketRestoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_archive_in_a_bucket_is_restored_from_its_address()
     {
         var server = servers.Get();

@@ -34,6 +34,7 @@ public sealed class BusyArchiveTests
     [Theory]
     [InlineData("list")]
     [InlineData("open")]
+    [Trait("Guarantee", "G41")]
     public async Task Objects_merged_during_a_read_are_not_reported_as_lost(string when)
     {
         foreach (var after in (int[])[1, 3, 6, 9, 14])

@@ -1,19 +1,6 @@
 using System.Diagnostics;
-using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
-
-/// <summary>
-/// Skipped, with the reason, where s3rver is not installed; CLUSTER_TESTS_MUST_NOT_SKIP=1 runs it there as well, so that it fails.
-/// </summary>
-internal sealed class S3FactAttribute : FactAttribute
-{
-    public S3FactAttribute()
-    {
-        if (Environment.GetEnvironmentVariable("CLUSTER_TESTS_MUST_NOT_SKIP") != "1" && !Tool.IsInstalled("s3rver"))
-            Skip = "s3rver is not installed (npm install s3rver, and its node_modules/.bin on the path)";
-    }
-}
 
 /// <summary>One server for the tests of a class, started by the first that wants it.</summary>
 public sealed class S3Servers : IDisposable

@@ -10,7 +10,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
 
     protected override int LargeBytes => (2 << 20) + 1;
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_S3_store_conforms_and_reports_its_missing_guarantees()
     {
         var server = servers.Get();
@@ -23,7 +23,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
             Assert.DoesNotContain("probe", item.Name, StringComparison.Ordinal);
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_server_with_conditional_puts_conforms_and_its_faults_are_retried()
     {
         var server = servers.Get();
@@ -58,7 +58,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
         Assert.Equal(7, names.Count);
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Wrong_credentials_a_missing_bucket_and_an_unreachable_server_give_distinct_errors()
     {
         var server = servers.Get();

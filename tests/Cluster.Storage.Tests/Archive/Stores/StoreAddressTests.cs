@@ -20,8 +20,8 @@ public sealed class StoreAddressTests
     [Theory]
     [InlineData("", "a folder")]
     [InlineData("http://minio:9000/bucket", "endpoint=http://")]
-    [InlineData("s3://bucket?regoin=x", "regoin=x")]
-    [InlineData("s3://bucket?endpoint=minio", "endpoint=minio")]
+    [InlineData("s3://bucket?regoin=x", "'regoin'")]
+    [InlineData("s3://bucket?endpoint=ftp://minio", "the endpoint must be")]
     [InlineData("s3://me:secret@bucket/a", "credentials")]
     public void An_invalid_address_is_rejected_without_revealing_its_secret(string text, string named)
     {
@@ -47,5 +47,16 @@ public sealed class StoreAddressTests
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    [Theory]
+    [InlineData("s3://backups/a?endpoint=http://localhost:9000&path-style=off")]
+    [InlineData("s3://backups/a?endpoint=localhost:9000&forcePathStyle=false")]
+    [InlineData("s3://backups.localhost:9000/a?force-path-style=0")]
+    public void The_spellings_of_SQLite_replicas_name_an_archive_too(string url)
+    {
+        var bucket = StoreAddress.Parse(url).Bucket!;
+        Assert.Equal(
+            ("backups", "a", new Uri("http://localhost:9000"), false), (bucket.Bucket, bucket.Prefix, bucket.Endpoint, bucket.PathStyle));
     }
 }

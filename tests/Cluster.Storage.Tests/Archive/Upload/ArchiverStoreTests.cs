@@ -26,7 +26,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
         }
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_archive_on_a_server_without_conditional_puts_can_be_restored()
     {
         await using var store = await S3ObjectStore.OpenAsync(Options(servers.Get().Endpoint, "plain"));
@@ -34,7 +34,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
         await LiveAsync(bench);
     }
 
-    [S3Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Server_errors_truncated_bodies_and_lost_responses_lose_no_records()
     {
         using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);

@@ -64,6 +64,7 @@ public sealed class ArchiverTests
     }
 
     [Fact]
+    [Trait("Guarantee", "G45")]
     public async Task Uncommitted_records_are_not_archived()
     {
         using var shard = new ReplicatedShard(1);

@@ -325,8 +325,11 @@ public class MergeGarbageTests
             ? new StorageFailedException(StorageFailure.Io, operation, made.Path)
             : null;
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
-        Assert.NotNull(bench.Store.MergeStatus.Failure);
-        Assert.Single(bench.Bench.Events.MergeFailures);
+        // An unreadable source is damage, whose repair the merge waits for.
+        var isDamage = operation == "read";
+        Assert.Equal(isDamage, bench.Store.Log.Segments[0].Checked.IsDamaged);
+        Assert.Equal(isDamage, bench.Store.MergeStatus.Failure is null);
+        Assert.Equal(isDamage ? 0 : 1, bench.Bench.Events.MergeFailures.Count);
         Assert.Equal(Lsn.First, bench.Store.FirstLsn);
         bench.Bench.Files.Fault = null;
         Put(bench, 7777);
@@ -339,6 +342,25 @@ public class MergeGarbageTests
         MergeBench.Settle(again, new Lsn(long.MaxValue));
         Assert.True(again.Store.FirstLsn > Lsn.First);
         Assert.Equal(Filled + 1, again.Store.Count);
+    }
+
+    [Theory]
+    [InlineData("data-")]
+    [InlineData("shard.manifest")]
+    public void A_merge_is_repeated_after_a_failed_sync(string file)
+    {
+        using var bench = Opened();
+        Fill(bench);
+        var failures = 0;
+        bench.Bench.Files.Fault = made => made.Name == "sync" && made.Path.Contains(file, StringComparison.Ordinal) && failures++ == 0
+            ? new StorageFailedException(StorageFailure.Io, made.Name, made.Path)
+            : null;
+        MergeBench.Settle(bench, new Lsn(long.MaxValue));
+        bench.Bench.Time.Advance(TimeSpan.FromSeconds(1));
+        MergeBench.Settle(bench, new Lsn(long.MaxValue));
+        Assert.Single(bench.Bench.Events.MergeFailures);
+        Assert.Null(bench.Store.MergeStatus.Failure);
+        Assert.True(bench.Store.FirstLsn > Lsn.First);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
@@ -47,7 +48,7 @@ public class MergedFolderTests
             // A segment that is wholly merged may have been released as well.
             var mayBeMissing = SegmentName.TryParse(name, out var segment) && segment.IsSealed
                 && segment.Last <= bench.Store.Manifest!.MergedThrough;
-            if (mayBeMissing || name.EndsWith(SegmentName.HintSuffix, StringComparison.Ordinal))
+            if (mayBeMissing || Path.GetExtension(name) is SegmentName.HintSuffix or SumsFile.Suffix)
                 continue;
             using var without = new HintBench(new LogBench(2, bench.Bench.Files.Fork(), bench.Bench.Time) { SegmentBytes = 6000 });
             without.Bench.Files.Delete(Path.Combine(LogBench.Folder, name));

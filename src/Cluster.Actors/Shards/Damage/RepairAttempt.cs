@@ -1,0 +1,88 @@
+using Cluster.Storage;
+using Cluster.Storage.Integrity;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// One attempt to repair a damaged range. It tries this replica's own means, then the other replicas' copies of the range, and then their
+/// live values. It tries again with every answer, so a dead replica delays only a repair that the others cannot make.
+/// </summary>
+/// <param name="failures">Of earlier attempts. Each doubles the patience, so that an answer gets through a slow link in the end.</param>
+internal sealed class RepairAttempt(
+    DamagedRange range, int failures, FileRepair files, Guid[] peers, RepairWork work, Action<Guid, IShardMessage> send)
+{
+    private const long PatienceMicros = 2_000_000;
+    private const int DoublingsMax = 6;
+
+    /// <summary>A query is sent this often before its replica is given up.</summary>
+    private const int Sendings = 4;
+
+    private readonly long _resendMicros = ((PatienceMicros << Math.Min(failures, DoublingsMax)) + range.Bytes) / Sendings;
+    private readonly List<(Guid Peer, RepairQuery Query)> _asked = [];
+    private readonly List<RepairAnswer> _answers = [];
+    private int _sendings;
+    private long _resendAt;
+    private int _triedWith = -1;
+    private int _salvagedWith;
+    private bool _hasAskedForValues;
+    private bool _hasSalvaged;
+    private bool _isWorking;
+
+    public DamagedRange Range => range;
+
+    /// <summary>Some replica has not answered.</summary>
+    public bool HasTimedOut => _asked.Count > 0;
+
+    public void Receive(Guid from, RepairAnswer answer)
+    {
+        if (_asked.Remove((from, answer.Query))) _answers.Add(answer);
+    }
+
+    /// <summary>Returns false once the attempt has ended.</summary>
+    /// <param name="commit">This replica's commit LSN.</param>
+    public bool Continue(Lsn commit, long now)
+    {
+        if (_isWorking || range.IsOver) return _isWorking;
+        int copies = _answers.Count(static answer => answer.Query.Kind != RepairQueryKind.LiveValues);
+        if (copies > _triedWith)
+        {
+            if (TryRun(answers => files.Mend(range, answers))) _triedWith = copies;
+            return true;
+        }
+
+        if (_sendings == 0) Ask(FileRepair.QueryFor(range), now);
+        if (files is StoreRepair && !_hasAskedForValues && (_asked.Count == 0 || (copies > 0 && now >= _resendAt)))
+        {
+            _hasAskedForValues = true;
+            Ask(StoreRepair.LiveQueryFor(range, failures), now);
+        }
+
+        if (now >= _resendAt && _sendings++ < Sendings) Send(now);
+
+        // Live values count once this replica has committed as much as their sender.
+        int early = _answers.Count(answer => answer.CommitAfter > commit), usable = _answers.Count - copies - early;
+        bool goesOn = _asked.Count + early > 0 && _sendings <= Sendings;
+        if (files is not StoreRepair store || (usable == _salvagedWith && (goesOn || _hasSalvaged))) return goesOn;
+        if (TryRun(answers => store.Salvage(range, answers))) (_salvagedWith, _hasSalvaged) = (usable, true);
+        return true;
+    }
+
+    private bool TryRun(Action<RepairAnswer[]> step)
+    {
+        RepairAnswer[] answers = [.. _answers];
+        return _isWorking = work.TryRun(() => step(answers), () => _isWorking = false);
+    }
+
+    private void Ask(RepairQuery query, long now)
+    {
+        _asked.AddRange(peers.Select(peer => (peer, query)));
+        _sendings++;
+        Send(now);
+    }
+
+    private void Send(long now)
+    {
+        _resendAt = now + _resendMicros;
+        foreach (var (peer, query) in _asked) send(peer, new RepairRequest(query));
+    }
+}

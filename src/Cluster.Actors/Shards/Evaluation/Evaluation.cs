@@ -1,0 +1,32 @@
+using Cluster.Actors.Shards.Core;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>What the next command of a batch waits for.</summary>
+internal enum Need
+{
+    /// <summary>All commands are evaluated.</summary>
+    Nothing,
+
+    /// <summary>The steps of this turn are spent, or writes are throttled.</summary>
+    Turn,
+
+    /// <summary>A FLUSHDB waits until the sweep has emptied a space.</summary>
+    Space,
+
+    Values,
+
+    /// <summary>Values that may lead to further ones, so a worker may be quicker.</summary>
+    ValuesOrWorker,
+
+    /// <summary>It takes too long for the actor, or reads more than one fetch holds.</summary>
+    Worker,
+}
+
+/// <summary>How far a batch has come. The receiver owns the cold values and the fetch.</summary>
+/// <param name="Next">The first command that is not evaluated.</param>
+/// <param name="Dependency">When the replies before it may be released.</param>
+/// <param name="Cold">The values on disk that are the replies of those commands, or null.</param>
+/// <param name="Wanted">The values that the next command and later ones need.</param>
+internal readonly record struct Evaluation(
+    int Next, ReplyDependency Dependency, List<ColdValue>? Cold, Need Need = Need.Nothing, ValueFetch? Wanted = null);

@@ -1,0 +1,36 @@
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Limits the forwarded bytes that wait in the link. There a write can no longer be rejected definitely, so it must not spend its timeout
+/// there. Owned by the shard's actor, except for <see cref="Left"/>.
+/// </summary>
+internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
+{
+    private const long BytesMin = 256L << 10, BytesMax = 32L << 20;
+
+    private readonly DelayWindow _window = new(BytesMin, BytesMax, (long)settings.WriteTimeout.TotalMicroseconds / 10);
+    private readonly MonotonicClock _clock = new(time);
+    private long _entered;
+    private long _left;
+    private long _fullAt = long.MinValue;
+
+    /// <summary>The timeout of a batch that had to wait for room starts again, as that of a value that was sent ahead.</summary>
+    public bool TryEnter(CommandBatch batch, int bytes)
+    {
+        long left = Volatile.Read(ref _left), now = _clock.Now;
+        _window.Drained(left, now);
+        _window.Filled(_entered - left, _entered, now);
+        if (_entered - left >= _window.Bytes)
+        {
+            _fullAt = now;
+            return false;
+        }
+
+        if (batch.Progress.SubmittedAt <= _fullAt && !batch.MayBeAppended) batch.Progress.SubmittedAt = now;
+        _entered += bytes;
+        return true;
+    }
+
+    /// <summary>The link has sent or dropped a request. Any thread.</summary>
+    public void Left(int bytes) => Interlocked.Add(ref _left, bytes);
+}

@@ -1,0 +1,17 @@
+using Akka.Actor;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+
+namespace Cluster.Actors.Slots;
+
+/// <summary>What the slot manager needs of its node.</summary>
+public sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policies, Func<int, IActorRef?> ShardActor)
+{
+    /// <summary>The newest one that the node knows.</summary>
+    public Func<TopologyContent?> Topology { get; init; } = static () => null;
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>For the events of the history.</summary>
+    public TimeProvider TimeOfDay { get; init; } = TimeProvider.System;
+}

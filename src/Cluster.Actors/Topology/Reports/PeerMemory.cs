@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using Cluster.Actors.Shards;
+
+namespace Cluster.Actors.Topology;
+
+/// <summary>A node's <see cref="MemoryPlan"/>, and what new keys may still take there.</summary>
+/// <param name="Sizes">For each shard with keys that the node leads: its number, and the fields of its <see cref="ShardSize"/>.</param>
+public sealed record MemoryReport(
+    long KeyBytesMax, long KeyRoom, long CommandBytesMax, long WorkBytes, ImmutableArray<long> Sizes = default)
+{
+    private const int NumbersPerShard = 5;
+
+    public ImmutableArray<long> Sizes { get; } = Sizes.IsDefault ? [] : Sizes;
+
+    internal static MemoryReport Of(MemoryBudget budget, ShardDirectory? shards)
+    {
+        List<long> sizes = [];
+        for (int shard = 0; shard < shards?.Shards; shard++)
+        {
+            if (shards[shard] is { State: ShardState.Leading, Size: var size } && size != default)
+                sizes.AddRange(shard, size.Bytes, size.VolatileBytes, size.Entries, size.KeyBytes);
+        }
+
+        return new(budget.Plan.KeyBytesMax, budget.KeyRoom, budget.Plan.CommandBytesMax, budget.WorkBytes, [.. sizes]);
+    }
+
+    internal ShardSize SizeOf(int shard)
+    {
+        for (int at = 0; at + NumbersPerShard <= Sizes.Length; at += NumbersPerShard)
+            if (Sizes[at] == shard) return new ShardSize(Sizes[at + 1], Sizes[at + 2], Sizes[at + 3], Sizes[at + 4]);
+        return default;
+    }
+}
+
+/// <summary>
+/// Tells each shard what its other replicas have memory for. A node will need for a shard's keys what this one needs now, so its limit
+/// holds also while it lags or is down. It also passes on what eviction needs to know of other nodes (C61).
+/// </summary>
+internal static class PeerMemory
+{
+    public static void Publish(NodeContext context, TopologyContent content, long now)
+    {
+        if (context.Shards is not { } shards) return;
+        var tightest = new ReplicaMemory?[content.ShardCount];
+        var nodes = new List<KeyMemory>();
+        long ownBytes = MemoryBudget.OfProcess.KeyBytes, workBytes = long.MaxValue;
+        foreach (var node in content.Nodes)
+        {
+            if (context.Members.LastReportOf(node.Id)?.Memory is not { } report) continue;
+            workBytes = Math.Min(workBytes, report.WorkBytes / content.Nodes.Length);
+            bool[] holds = [.. Enumerable.Range(0, tightest.Length).Select(shard => Holds(node.Id, shard))];
+            nodes.Add(new KeyMemory(report.KeyBytesMax, shard => holds[shard]));
+            long room = report.KeyBytesMax;
+            for (int shard = 0; shard < tightest.Length; shard++)
+                if (holds[shard]) room -= shards.StoreOf(shard)?.KeyBytes ?? 0;
+            // It may have further shards. What it said before it went down would not show later deletes.
+            if (context.Members.IsHere(node.Id, now)) room = Math.Min(room, report.KeyRoom);
+            var limit = new ReplicaMemory(node.Name, ownBytes + room, MemoryGate.GraceOf(report.CommandBytesMax), report.CommandBytesMax);
+            for (int shard = 0; shard < tightest.Length; shard++)
+                if (holds[shard]) tightest[shard] = Tighter(limit, tightest[shard] ?? limit);
+        }
+
+        for (int shard = 0; shard < tightest.Length; shard++)
+        {
+            shards.Directory[shard].OtherReplicas = tightest[shard];
+            if (context.Members[shard].Leader is { } leader && context.Members.LastReportOf(leader)?.Memory is { } report)
+                shards.Directory[shard].ReportedSize = report.SizeOf(shard);
+        }
+
+        shards.Directory.Shares.Nodes = [.. nodes];
+        MemoryBudget.OfProcess.PeerWorkBytes = workBytes;
+
+        bool Holds(Guid node, int shard) => context.Members[shard].Voters.Contains(node) || context.Members[shard].Learners.Contains(node);
+    }
+
+    private static ReplicaMemory Tighter(ReplicaMemory one, ReplicaMemory other)
+    {
+        if (other.KeyBytesMax < one.KeyBytesMax) (one, other) = (other, one);
+        return one.RecordBytesMax <= other.RecordBytesMax ? one : one with { RecordBytesMax = other.RecordBytesMax };
+    }
+}

@@ -1,0 +1,53 @@
+using Cluster.Storage.Archive.Layout;
+
+namespace Cluster.Storage.Archive.Chain;
+
+/// <summary>The result of <see cref="ChainBuilder"/> for one shard.</summary>
+/// <param name="Shard">-1 is the meta shard.</param>
+/// <param name="Chains">The longest chain from each start, ordered by start.</param>
+/// <param name="Holes">Ascending.</param>
+/// <param name="Forks">Where two objects contradict each other.</param>
+/// <param name="Unreached">Objects that no chain reaches, because they precede the oldest snapshot or follow a hole.</param>
+public sealed record ShardChains(
+    int Shard,
+    IReadOnlyList<ArchiveChain> Chains,
+    IReadOnlyList<ArchiveHole> Holes,
+    IReadOnlyList<ArchiveFork> Forks,
+    IReadOnlyList<ArchiveObject> Unreached)
+{
+    /// <inheritdoc cref="ArchiveRange.Branch"/>
+    internal int Branch { get; init; }
+
+    /// <summary>The branch before this one, if the archive still has any of it.</summary>
+    internal ShardChains? Abandoned { get; init; }
+
+    /// <summary>Earlier moments belong to <see cref="Abandoned"/>, even if this branch reaches back to them. µs since 1970.</summary>
+    internal long Begun { get; init; } = long.MinValue;
+
+    /// <summary>The oldest first, this one last.</summary>
+    internal IEnumerable<ShardChains> Branches => (Abandoned?.Branches ?? []).Append(this);
+
+    /// <summary>When the records were written. Computed on first use.</summary>
+    public ShardTimes Times => LazyTimes.Value;
+
+    public required Lazy<ShardTimes> LazyTimes { private get; init; }
+
+    /// <summary>The chain that reaches furthest, or null. Ties go to the latest start, which needs the least reading.</summary>
+    public ArchiveChain? Newest
+    {
+        get
+        {
+            ArchiveChain? newest = null;
+            foreach (var chain in Chains)
+            {
+                if (newest is null || chain.End >= newest.End)
+                    newest = chain;
+            }
+
+            return newest;
+        }
+    }
+
+    /// <summary>The branch that was current at that moment. A later one lacks the writes that the shard has lost.</summary>
+    internal ShardChains At(long time) => time < Begun ? Abandoned!.At(time) : this;
+}

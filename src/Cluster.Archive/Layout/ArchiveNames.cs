@@ -1,0 +1,100 @@
+using System.Globalization;
+using Cluster.Storage.Log;
+
+namespace Cluster.Storage.Archive.Layout;
+
+/// <summary>The kind of an object according to its name.</summary>
+public enum ArchiveNameKind
+{
+    /// <summary>Not an archive object.</summary>
+    Unknown,
+
+    /// <summary>A segment, a tail, or a part of a snapshot.</summary>
+    Data,
+
+    /// <summary>Describes a segment, a tail or a snapshot.</summary>
+    Side,
+
+    Gap,
+
+    Lease,
+
+    /// <summary>The cluster description: shards, hash slots and settings.</summary>
+    Info,
+}
+
+/// <summary>
+/// Lower-case object names below the root <c>{prefix}/{cluster id}/{recovery generation}/</c> (docs/formats/archive.md). Each shard and
+/// term has its own folder, so a deposed leader cannot overwrite its successor's objects.
+/// </summary>
+public static class ArchiveNames
+{
+    public const string SideSuffix = ".side";
+    public const string GapSuffix = ".gap";
+    public const string LeaseSuffix = ".lease";
+    public const string InfoSuffix = ".info";
+    public const string Lz4Suffix = ".lz4";
+    public const string AgeSuffix = ".age";
+
+    private const string SegmentSuffix = ".seg";
+    private const string TailSuffix = ".tail";
+    private const string SnapshotSuffix = ".snap";
+
+    /// <summary>Ends with a slash.</summary>
+    public static string Root(string prefix, Guid cluster, long generation) =>
+        Invariant($"{(prefix.Length == 0 ? "" : prefix.TrimEnd('/') + "/")}{cluster:N}/{generation:x16}/");
+
+    public static string Shard(int shard) => shard < 0 ? "shard-meta" : Invariant($"shard-{shard}");
+
+    public static string Segment(int shard, Term term, Lsn first, Lsn last, ArchiveEncoding encoding) =>
+        Invariant($"{Shard(shard)}/{term.Value:x16}/{new SegmentName(first, last)}{Suffix(encoding)}");
+
+    public static string Tail(Guid node, long sequence, ArchiveEncoding encoding) =>
+        Invariant($"tails/{node:N}/{sequence:x16}{TailSuffix}{Suffix(encoding)}");
+
+    /// <summary>A snapshot's base name. Its side object adds a suffix, and its parts are stored below it.</summary>
+    public static string Snapshot(int shard, Lsn last, Guid id) => Invariant($"{Shard(shard)}/snapshots/{last.Value:x16}-{id:N}");
+
+    public static string SnapshotPart(string snapshot, int part, ArchiveEncoding encoding) =>
+        Invariant($"{snapshot}/{part:x8}{SnapshotSuffix}{Suffix(encoding)}");
+
+    /// <summary>The name of a content file's side object. All parts of a snapshot share one.</summary>
+    public static string SideOf(string content) =>
+        (content.Contains("/snapshots/", StringComparison.Ordinal) ? content[..content.LastIndexOf('/')] : content) + SideSuffix;
+
+    public static string Gap(int shard, Lsn first, Lsn last) =>
+        Invariant($"{Shard(shard)}/gaps/{first.Value:x16}-{last.Value:x16}{GapSuffix}");
+
+    /// <summary>The name of a segment or gap in that branch. A data folder that was set back repeats terms as well as LSNs.</summary>
+    internal static string InBranch(string name, int branch) =>
+        branch == 0 ? name : name.Insert(name.IndexOf('/'), Invariant($"/branch-{branch}"));
+
+    public static string Lease(Guid node) => Invariant($"leases/{node:N}{LeaseSuffix}");
+
+    public static string Info(long sequence) => Invariant($"cluster-{sequence:x16}{InfoSuffix}");
+
+    public static ArchiveNameKind KindOf(ReadOnlySpan<char> name)
+    {
+        if (name.EndsWith(SideSuffix, StringComparison.Ordinal))
+            return ArchiveNameKind.Side;
+        if (name.EndsWith(GapSuffix, StringComparison.Ordinal))
+            return ArchiveNameKind.Gap;
+        if (name.EndsWith(LeaseSuffix, StringComparison.Ordinal))
+            return ArchiveNameKind.Lease;
+        if (name.EndsWith(InfoSuffix, StringComparison.Ordinal))
+            return ArchiveNameKind.Info;
+        if (name.EndsWith(AgeSuffix, StringComparison.Ordinal))
+            name = name[..^AgeSuffix.Length];
+        if (name.EndsWith(Lz4Suffix, StringComparison.Ordinal))
+            name = name[..^Lz4Suffix.Length];
+        return name.EndsWith(SegmentSuffix, StringComparison.Ordinal) || name.EndsWith(TailSuffix, StringComparison.Ordinal)
+            || name.EndsWith(SnapshotSuffix, StringComparison.Ordinal)
+            ? ArchiveNameKind.Data
+            : ArchiveNameKind.Unknown;
+    }
+
+    private static string Suffix(ArchiveEncoding encoding) =>
+        (encoding.HasFlag(ArchiveEncoding.Lz4) ? Lz4Suffix : "") + (encoding.HasFlag(ArchiveEncoding.Age) ? AgeSuffix : "");
+
+    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}

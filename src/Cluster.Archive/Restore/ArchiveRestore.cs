@@ -1,0 +1,113 @@
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Verify;
+
+namespace Cluster.Storage.Archive.Restore;
+
+/// <summary>
+/// Restores an archive into a data folder, on which the first node of a new cluster can start. Plans first, then restores shards in
+/// parallel. Verifies every file hash, every record and the digest chain. Bypasses damaged objects if the archive has an alternative, and
+/// fails otherwise. An interrupted restore can be resumed (<see cref="RestoreFolder"/>).
+/// </summary>
+public static class ArchiveRestore
+{
+    /// <exception cref="RestoreRefusedException">The target cannot be restored. The message gives the possible range.</exception>
+    /// <exception cref="RestoreFolderException">The folder holds something else.</exception>
+    /// <exception cref="StorageFailedException">The disk is full or failing. The restore can be resumed.</exception>
+    public static async Task<RestoreReport> RunAsync(
+        RestoreOptions options, RestoreRequest request, CancellationToken cancellation = default)
+    {
+        using var folder = RestoreFolder.Open(options);
+        folder.CheckSame(options.Root, request.ToString(), options.KeepExpired);
+        var catalog = await ArchiveCatalog.ReadAsync(options.Store, options.Root, options.Retries, cancellation).ConfigureAwait(false);
+        var planning = new RestorePlanSession(options.Store, catalog, options.Identities, options.Retries);
+        if (folder.Mark is null)
+            folder.Write(await BeginAsync(options, planning, request, cancellation).ConfigureAwait(false));
+        var mark = folder.Mark!;
+        var progress = new RestoreProgress(options.Progress);
+        foreach (var (shard, through) in mark.Shards)
+            progress.Expect(planning.PlanShard(shard, through, mark.Branches.GetValueOrDefault(shard)));
+        options.Environment.Files.DeleteFolder(folder.Scratch);
+        options.Environment.Files.CreateFolder(folder.Scratch);
+        var copies = new LocalCopies(options.Store, options.Root, folder.Scratch, options.Retries, options.CopiesBytesMax);
+        await using (copies.ConfigureAwait(false))
+        {
+            await Parallel.ForEachAsync(
+                mark.Shards,
+                new ParallelOptions { MaxDegreeOfParallelism = options.ShardsAtOnce, CancellationToken = cancellation },
+                async (item, token) =>
+                {
+                    using var feed = folder.Feed(item.Key, options.Identities, isLasting: false);
+                    await FillAsync(feed, copies, mark, planning, progress, token).ConfigureAwait(false);
+                    await Task.Run(() => folder.Settle(feed, token), token).ConfigureAwait(false);
+                }).ConfigureAwait(false);
+        }
+
+        folder.Finish();
+        var shards = mark.Shards.Select(item => new RestoredShard(item.Key, item.Value) { Moment = mark.MomentOf(item.Key) });
+        return new RestoreReport(mark.Cluster, [.. shards], planning.Damage, progress.Done) { Lacking = mark.Lacking };
+    }
+
+    /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
+    private static async Task FillAsync(
+        ShardFeed feed, LocalCopies copies, RestoreMark mark, RestorePlanSession planning, RestoreProgress progress,
+        CancellationToken cancellation)
+    {
+        var through = mark.Shards[feed.Shard];
+        while (true)
+        {
+            var plan = planning.PlanShard(feed.Shard, through, mark.Branches.GetValueOrDefault(feed.Shard));
+            try
+            {
+                await feed.RunAsync(copies, plan, through, progress.Used, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (ArchiveException error)
+            {
+                // The next plan avoids this object.
+                if (!await planning.LearnAsync(error, cancellation).ConfigureAwait(false))
+                    throw;
+            }
+        }
+    }
+
+    /// <summary>Creates the identity of the cluster that a restore or standby will become.</summary>
+    internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options)
+    {
+        var count = catalog.ShardCount;
+        if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own
+            && !own.SequenceEqual(info.HashSlots))
+            throw new RestoreFolderException(
+                $"{info.Name} maps hash slots to its {count} shards differently from this version: "
+                + "restore with the version that wrote the archive");
+        return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>());
+    }
+
+    private static async Task<RestoreMark> BeginAsync(
+        RestoreOptions options, RestorePlanSession planning, RestoreRequest request, CancellationToken cancellation)
+    {
+        var plan = await planning.PlanSoonAsync(request, options.Patience, options.Waiting, cancellation).ConfigureAwait(false);
+        if (!plan.IsPossible || plan.Shards.Count == 0)
+            throw new RestoreRefusedException(plan.Problems, planning.Damage);
+        if (plan.Lacking.Count > 0 && !options.AcceptGap)
+            throw new RestoreRefusedException([], plan.Lacking,
+                "Replace the missing or damaged objects from a copy (`cluster archive verify --from URL` lists them), "
+                + "or accept the loss: `cluster archive restore … --accept-gap`.");
+        var free = options.Environment.Files.FreeBytes(options.Folder);
+        if (plan.PlainBytes > free)
+            throw new RestoreFolderException(
+                $"{options.Folder} has {free >> 20} MiB free, but the restore needs about {plan.PlainBytes >> 20} MiB");
+        return new RestoreMark
+        {
+            Root = options.Root,
+            Request = request.ToString(),
+            KeepExpired = options.KeepExpired,
+            Moment = request.Time ?? plan.Shards.Max(static shard => shard.ThroughTime ?? 0),
+            Phase = RestorePhase.Filling,
+            Cluster = NewCluster(planning.Catalog, options),
+            Shards = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Through!.Value),
+            Branches = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Start.Branch),
+            Moments = plan.Shards.ToDictionary(static shard => shard.Shard, plan.MomentOf),
+            Lacking = [.. plan.Lacking, .. plan.Approximations],
+        };
+    }
+}

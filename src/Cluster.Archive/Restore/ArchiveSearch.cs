@@ -1,0 +1,163 @@
+using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Chain;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Storage.Archive.Restore;
+
+public enum ArchivedChangeKind
+{
+    Set,
+    Delete,
+
+    /// <summary>All keys of the shard were deleted.</summary>
+    FlushAll,
+
+    /// <summary>The keys of one database in the shard were deleted.</summary>
+    FlushDatabase,
+
+    /// <summary>The database got the keys of another.</summary>
+    Swap,
+}
+
+/// <summary>What one archived record did to a key.</summary>
+/// <param name="Lsn">Restore to the preceding record to undo the change.</param>
+/// <param name="Time">µs since 1970. If a wrong clock stamped it, the latest moment at which it can have been written.</param>
+/// <param name="ValueBytes">Length of a value that was set.</param>
+/// <param name="ExpiresAt">µs since 1970, 0 for never.</param>
+public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
+{
+    /// <summary>0 for a string of any size, and otherwise the tag of a collection.</summary>
+    public byte Tag { get; init; }
+
+    /// <summary>If a wrong clock stamped it, the earliest moment at which it can have been written; 0 if that is unknown.</summary>
+    public long? Earliest { get; init; }
+
+    /// <summary>Only for <see cref="ArchiveSearch.Deletions"/>.</summary>
+    public byte[]? Key { get; init; }
+}
+
+/// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
+/// <param name="Last">None if nothing is known of the shard.</param>
+public readonly record struct UnsearchedRecords(int Shard, Lsn First, Lsn Last);
+
+/// <summary>
+/// Searches archived records, oldest first, for changes to a key or flushes of a shard. History that survives only in a snapshot cannot be
+/// searched.
+/// </summary>
+public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
+{
+    /// <summary>The start of the search period, in µs.</summary>
+    public long From { get; init; } = long.MinValue;
+
+    public long Through { get; init; } = long.MaxValue;
+
+    /// <summary>The database of the key, and of the flushes and swaps that are reported.</summary>
+    public int Database { get; init; }
+
+    /// <summary>If given, the deletions of all keys whose names it accepts are reported too.</summary>
+    public Func<ReadOnlySpan<byte>, bool>? Deletions { get; init; }
+
+    /// <summary>
+    /// The last record expected of each shard. For a live archive, take these from an earlier listing, because leases run ahead.
+    /// </summary>
+    public IReadOnlyDictionary<int, Lsn> Ends { get; init; } = catalog.KnownEnds();
+
+    /// <param name="key">Null to find only flushes of the shard. Flushes are reported for a key too.</param>
+    /// <param name="found">Receives each change, in log order.</param>
+    /// <returns>The ranges that could not be searched. Excludes records before the oldest snapshot, which retention deletes.</returns>
+    public async Task<List<UnsearchedRecords>> RunAsync(
+        int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
+    {
+        var chains = catalog.Chains(shard);
+        var end = Lsn.Max(Ends.GetValueOrDefault(shard), chains.Newest?.End ?? Lsn.None);
+        if (chains.Chains.Count == 0)
+            return [new(shard, Lsn.First, end)];
+        var times = chains.Times;
+        var after = From <= 0 ? Lsn.None : times.CertainlyBy(From - 1).After;
+        var through = Through > times.CompleteThrough(end) ? end : times.PossiblyBy(Through).Through;
+        var offsets = catalog.Objects.SelectMany(static value => value.Ranges)
+            .Where(range => range.Shard == shard && range.Branch == chains.Branch)
+            .SelectMany(static range => range.ExpiryOffsets).OrderBy(static change => change.Lsn).ToList();
+        // An LSN of an abandoned branch would name another record in a restore.
+        List<UnsearchedRecords> unsearched = From < chains.Begun && chains.Abandoned!.Newest is { } lost
+            ? [new(shard, chains.Abandoned.Chains[0].StartMark.Lsn.Next, lost.End)]
+            : [];
+        var last = chains.Chains[0].StartMark.Lsn;
+        foreach (var chain in chains.Chains)
+        {
+            SkipTo(chain.StartMark.Lsn);
+            foreach (var step in chain.Steps.Where(step => step.Through > last))
+            {
+                if (step.Through > after && last < through)
+                    (await ReadAsync(step, last, key, cancellation).ConfigureAwait(false)).ForEach(Report);
+                last = step.Through;
+            }
+        }
+
+        SkipTo(end);
+        return unsearched;
+
+        void SkipTo(Lsn lsn)
+        {
+            if (lsn > last && lsn > after && last < through)
+                unsearched.Add(new(shard, last.Next, lsn));
+            last = Lsn.Max(last, lsn);
+        }
+
+        void Report(ArchivedChange change)
+        {
+            var (earliest, latest) = times.Of(change.Lsn, change.Time);
+            var timeToLive = change.ExpiresAt - change.Time - offsets.FindLast(offset => offset.Lsn <= change.Lsn).Offset;
+            var expiresAt = change.ExpiresAt == 0 ? 0 : latest + timeToLive;
+            if (latest >= From && earliest <= Through)
+                found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt });
+        }
+    }
+
+    private async Task<List<ArchivedChange>> ReadAsync(ChainStep step, Lsn after, ReadOnlyMemory<byte>? key, CancellationToken token)
+    {
+        var changes = new List<ArchivedChange>();
+        await RangeReader.ReadAsync(store, catalog.Root, step.Object, step.Range, identities, retries, Begin, token).ConfigureAwait(false);
+        return changes;
+
+        ArchivedRecordVisitor Begin()
+        {
+            changes.Clear();
+            return (in RecordView record) =>
+            {
+                if (record.Lsn > after && record.Lsn <= step.Through)
+                    Look(step.Range.Shard, record, key, changes);
+            };
+        }
+    }
+
+    private void Look(int shard, in RecordView record, ReadOnlyMemory<byte>? key, List<ArchivedChange> changes)
+    {
+        if (record.Kind == RecordKind.FlushKeys)
+            changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.FlushAll, 0, 0));
+        if (record.Kind != RecordKind.Keys)
+            return;
+        var first = changes.Count;
+        for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
+        {
+            if (Deletions is { } accepts && operation.Kind != KeyOperationKind.Put && operation.Database == Database
+                && !SpaceKeys.IsHidden(operation.Key) && SpaceKeys.NameOf(operation.Key) is var name && accepts(name))
+                changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Delete, 0, 0) { Key = name.ToArray() });
+
+            // An operation names the database that has its key after the record's swaps, so those come first.
+            if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && entry.Database == Database && entry.Source != Database)
+                changes.Insert(first, new(shard, record.Lsn, record.Timestamp,
+                    entry.Source == DatabaseTable.None ? ArchivedChangeKind.FlushDatabase : ArchivedChangeKind.Swap, 0, 0));
+            if (key is { } wanted && operation.Database == Database && SpaceKeys.NameOf(operation.Key).SequenceEqual(wanted.Span))
+                changes.Add(new(shard, record.Lsn, record.Timestamp,
+                    operation.Kind == KeyOperationKind.Put ? ArchivedChangeKind.Set : ArchivedChangeKind.Delete,
+                    StringHead.LengthOf(operation.Tag, operation.Value), operation.ExpiresAt)
+                {
+                    Tag = operation.Tag == StringHead.Tag ? default : operation.Tag,
+                });
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Log;
+
+namespace Cluster.Storage.Archive.Restore;
+
+/// <summary>The destination of a restore.</summary>
+public record RestoredFolderOptions
+{
+    /// <summary>Missing, empty, or what an interrupted run of the same restore has left.</summary>
+    public required string Folder { get; init; }
+
+    public required IRestoredIdentity Identity { get; init; }
+
+    /// <summary>Names of the shards' folders in a data folder.</summary>
+    public required Func<int, string> FolderOf { get; init; }
+
+    public required StorageEnvironment Environment { get; init; }
+
+    /// <summary>
+    /// For <see cref="RestoreOptions.KeepExpired"/>: removes the expiry times within values, whose format the archive does not know.
+    /// It gets a store, the restored cluster time, and a way to commit a record.
+    /// </summary>
+    public Action<ShardStore, long, Action<ReadOnlySpan<byte>, ReadOnlySpan<KeyOperation>>>? PersistFields { get; init; }
+}
+
+public sealed record RestoreOptions : RestoredFolderOptions
+{
+    public required IObjectStore Store { get; init; }
+
+    public required ArchiveRoot Root { get; init; }
+
+    public IReadOnlyList<AgeIdentity> Identities { get; init; } = [];
+
+    public RetryPolicy Retries { get; init; } = new();
+
+    /// <summary>
+    /// Removes the expiry from keys that were live at the restore time. Otherwise keys that have expired since are deleted as soon as a
+    /// node starts.
+    /// </summary>
+    public bool KeepExpired { get; init; }
+
+    /// <summary>Allows a restore of the latest state although the newest archived records are lost.</summary>
+    public bool AcceptGap { get; init; }
+
+    /// <summary>
+    /// This program's hash slot map for a shard count. Keys archived under another map would not be found. Null skips the check.
+    /// </summary>
+    public Func<int, IReadOnlyList<ArchivedHashSlots>>? HashSlots { get; init; }
+
+    /// <summary>
+    /// How long to wait for a very recent target time, which a running cluster archives within about ten seconds. Zero rejects it
+    /// immediately.
+    /// </summary>
+    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Called once with a message if the restore waits. Any thread.</summary>
+    public Action<string>? Waiting { get; init; }
+
+    public int ShardsAtOnce { get; init; } = Math.Max(2, System.Environment.ProcessorCount);
+
+    /// <summary>The size limit of the download cache.</summary>
+    public long CopiesBytesMax { get; init; } = 512L << 20;
+
+    /// <summary>Receives the archived bytes processed and the total. One call at a time, on any thread.</summary>
+    public Action<long, long>? Progress { get; init; }
+}
+
+/// <summary>What was restored.</summary>
+/// <param name="Cluster">The new cluster.</param>
+/// <param name="Shards">Each shard's last record and, if it was looked up, its time in µs.</param>
+/// <param name="Damage">Damaged objects that were bypassed.</param>
+/// <param name="StoredBytes">The stored size of the objects used.</param>
+public sealed record RestoreReport(
+    RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
+{
+    /// <summary>The accepted losses and uncertainties.</summary>
+    public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
+}
+
+public readonly record struct RestoredShard(int Shard, Lsn Last)
+{
+    /// <summary>The restored moment on the clock that stamped the last record, µs.</summary>
+    public long Moment { get; init; }
+}

@@ -1,0 +1,389 @@
+using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Retention;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Snapshots;
+
+namespace Cluster.Storage.Archive.Upload;
+
+/// <summary>
+/// Archives the shards that a node leads. The caller sets them with <see cref="Lead"/> and runs the rounds on threads that may block.
+/// Rounds of different kinds may run concurrently; rounds of one kind are serialized. A failed round throws a
+/// <see cref="StorageException"/> and should be retried later. The retry redoes the unfinished work and skips nothing. Meanwhile the status
+/// shows the lag.
+/// </summary>
+public sealed class NodeArchiver : IAsyncDisposable
+{
+    private readonly ArchiverOptions _options;
+    private readonly Lock _lock = new();
+    private readonly SemaphoreSlim _opening = new(1);
+    private readonly SemaphoreSlim _tailRound = new(1);
+    private readonly SemaphoreSlim _segmentRound = new(1);
+    private readonly Dictionary<int, ArchivingShard> _led = [];
+    private readonly Dictionary<int, ArchiveHead> _heads = [];
+    private UploadContext? _context;
+    private SideReader? _sides;
+    private ArchiveInspector? _look;
+    private TailKeeper? _keeper;
+    private TailUploader? _tails;
+    private SegmentUploader? _segments;
+    private RetentionRunner? _clearing;
+    private ArchiveLease? _lease;
+    private LeaseOutcome _leaseOutcome = LeaseOutcome.Waiting;
+
+    public NodeArchiver(ArchiverOptions options) => _options = options;
+
+    public ArchiveCounters Counters { get; } = new();
+
+    /// <summary>For display; null until the store has been reached.</summary>
+    public string? Address => _context?.Store.Address;
+
+    /// <summary>Null until an upload was long enough to measure.</summary>
+    public long? UploadBytesPerSecond => _context?.Store.UploadBytesPerSecond;
+
+    /// <summary>One warning per guarantee that the store lacks. Available once the store has been reached.</summary>
+    public IReadOnlyList<string> MissingProtections => _context?.Store.Protections.Missing ?? [];
+
+    /// <summary>The lease is held, or the store does not support leases.</summary>
+    public bool MayUpload => _leaseOutcome == LeaseOutcome.NotPossible || _lease?.IsHeld == true;
+
+    /// <summary>
+    /// Another process holds this node's lease: one that runs on a copy of the folder or, for up to half a minute, its predecessor.
+    /// </summary>
+    public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
+
+    /// <summary>The clock that dates its objects, µs since 1970.</summary>
+    public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
+
+    /// <summary>Replaces the set of shards that this node leads. Any thread; does not block.</summary>
+    public void Lead(IReadOnlyList<ArchiveSource> sources)
+    {
+        lock (_lock)
+        {
+            foreach (var (shard, led) in _led)
+            {
+                if (!sources.Contains(led.Source))
+                    _led.Remove(shard);
+            }
+
+            foreach (var source in sources)
+                _led.TryAdd(source.Shard, new ArchivingShard(source));
+        }
+    }
+
+    /// <summary>
+    /// Acquires or renews the node's lease and stores the shards' progress in it. Call it every ten seconds. Nothing is uploaded before the
+    /// first call.
+    /// </summary>
+    public async Task RenewLeaseAsync(CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        _leaseOutcome = await _lease!.RenewAsync(Heads(), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Finds the resume position of newly led shards.</summary>
+    public async Task TakeOverAsync(CancellationToken cancellation)
+    {
+        var fresh =
+            Select(static led => led.Found is null && led.Progress is null).Where(static led => led.Source.KnowsAllCommitted).ToList();
+        if (fresh.Count == 0)
+            return;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        var tails = await _look!.TailsAsync(cancellation).ConfigureAwait(false);
+        foreach (var led in fresh)
+            await _look.BeginAsync(led, tails, () => HeadOf(led), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Lists the archive to check that the led shards' objects still exist, and repairs what it can. <see cref="TakeLosses"/> returns the
+    /// findings. Call it every few minutes.
+    /// </summary>
+    public async Task CheckArchivedAsync(CancellationToken cancellation)
+    {
+        var shards = Select(static led => led.Progress is not null).ConvertAll(led => (Shard: led, Head: HeadOf(led)));
+        if (shards.Count == 0)
+            return;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        var tails = await _look!.TailsAsync(cancellation).ConfigureAwait(false);
+        foreach (var (led, head) in shards)
+            await _look.CheckAsync(led, tails, head, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The archived records found missing since the last call.</summary>
+    public IReadOnlyList<ArchiveLoss> TakeLosses() => _look?.TakeLosses() ?? [];
+
+    /// <summary>Uploads the newest records. Call it twice per recovery point objective, and again immediately if it returns true.</summary>
+    public async Task<bool> UploadTailsAsync(CancellationToken cancellation)
+    {
+        GiveUpReleased();
+        var shards = Archiving();
+        if (shards.Count == 0)
+            return false;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        await _tailRound.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return await _tails!.RunAsync(shards, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _tailRound.Release();
+        }
+    }
+
+    /// <summary>Uploads sealed segments. Call it again immediately if it returns true.</summary>
+    public async Task<bool> UploadSegmentsAsync(CancellationToken cancellation)
+    {
+        GiveUpReleased();
+        Select(static led => led.Progress is not null).ForEach(led => _look!.SkipLostSegment(led));
+        var shards = Archiving();
+        if (shards.Count == 0)
+            return false;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        await _segmentRound.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var before = Counters.Segments;
+            var more = await _segments!.RunAsync(shards, cancellation).ConfigureAwait(false);
+            if (Counters.Segments > before)
+                await _keeper!.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
+            return more;
+        }
+        finally
+        {
+            _segmentRound.Release();
+        }
+    }
+
+    /// <summary>Merges tails and deletes the superseded ones. Call it every minute.</summary>
+    public async Task MergeTailsAsync(CancellationToken cancellation)
+    {
+        if (_keeper is null)
+            return;
+        await _segmentRound.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
+            await _keeper.MergeAsync(Archiving().ToHashSet(), cancellation).ConfigureAwait(false);
+            await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _segmentRound.Release();
+        }
+    }
+
+    /// <summary>Uploads the cluster description if it has changed. One node is enough; concurrent calls are harmless.</summary>
+    public async Task UploadClusterInfoAsync(CancellationToken cancellation)
+    {
+        if (_options.Info is not { } info)
+            return;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        _context!.CheckLease();
+        await InfoWriter.WriteAsync(_context, _sides!, info, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Applies the retention policy, reading all metadata objects. One node is enough; concurrent calls are harmless.</summary>
+    public async Task ApplyRetentionAsync(CancellationToken cancellation)
+    {
+        if (_options.Retention is not { } policy)
+            return;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        _context!.CheckLease();
+        await _clearing!.RunAsync(policy, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Archives a snapshot that the shard's owner has begun. If the shard needs a new chain, it starts there.</summary>
+    public async Task UploadSnapshotAsync(int shard, SnapshotStart begun, CancellationToken cancellation)
+    {
+        using var start = begun;
+        ArchivingShard? led;
+        lock (_lock)
+            led = _led.GetValueOrDefault(shard);
+
+        // Until the archive's end is known, a snapshot could leave a hole before it.
+        if (led is null || led.State == ShardArchiveState.Looking)
+            return;
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        GiveUpReleased();
+        using var lease = start.Complete();
+        if (lease is null)
+            return;
+        var manifest = lease.Manifest;
+        var end = new LogPoint(manifest.Last, manifest.Digest, manifest.LastTerm);
+        var time = led.Source.TimeAfter(end.Lsn - 1) ?? Now;
+        await RecordGapAsync(led, end, time, cancellation).ConfigureAwait(false);
+        lock (_lock)
+        {
+            if (led.Progress is { } progress)
+                progress.SnapshotBegun(end);
+            else
+                led.Progress = new ShardProgress(led.Source, end, end.Lsn, [.. led.Found?.Snapshots ?? []]);
+        }
+
+        // Link the snapshot to the archived log before publishing it. Otherwise there would appear to be a hole before it.
+        while (led.Progress is { NeedsSnapshotLink: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false)
+            && owing.NeedsSnapshotLink)
+        {
+        }
+
+        var offset = start.ExpiryOffsetAt(end.Lsn);
+        var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, cancellation).ConfigureAwait(false);
+        led.NewestSnapshot = stored.CreatedAt;
+        led.Recipients = [];
+        led.Problem = null;
+    }
+
+    /// <summary>
+    /// Abandons the unarchived records because the log cannot be retained any longer. The next snapshot starts a new chain and records the
+    /// gap.
+    /// </summary>
+    public void GiveUp(int shard, string reason)
+    {
+        lock (_lock)
+        {
+            if (!_led.TryGetValue(shard, out var led) || led.Progress is not { } progress)
+                return;
+            led.Found = new TakeoverResult(
+                null, Lsn.None, [.. progress.SnapshotEnds], new ArchiveMark(progress.Head.Lsn, progress.Head.Digest), led.NewestSnapshot);
+            led.Problem = reason;
+            led.Progress = null;
+        }
+    }
+
+    /// <summary>The status of the led shards, by shard number. May read a few records.</summary>
+    public IReadOnlyList<ShardArchiveStatus> Describe()
+    {
+        var (now, recipients) = (Now, AgeRecipient.Fingerprint(_options.Recipients));
+        return [.. Select(static _ => true).Select(led => led.Describe(now, recipients)).OrderBy(static status => status.Shard)];
+    }
+
+    /// <summary>Releases the lease, so that the node's next process need not wait for it to expire.</summary>
+    public async Task ReleaseAsync(CancellationToken cancellation)
+    {
+        if (_lease is { } lease)
+            await lease.ReleaseAsync(Heads(), cancellation).ConfigureAwait(false);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _segments?.Dispose();
+        if (_context is { } context)
+            await context.Store.DisposeAsync().ConfigureAwait(false);
+        _opening.Dispose();
+        _tailRound.Dispose();
+        _segmentRound.Dispose();
+    }
+
+    private List<ArchivingShard> Select(Func<ArchivingShard, bool> condition)
+    {
+        lock (_lock)
+            return [.. _led.Values.Where(condition)];
+    }
+
+    /// <summary>
+    /// Detects records that were released before being archived. That can happen if the archive slot was dropped, or re-created before the
+    /// archive's end was known. The remaining log must not be mistaken for a continuation of the archive.
+    /// </summary>
+    private void GiveUpReleased()
+    {
+        foreach (var led in Select(static led => led.Progress is { } progress && led.Source.HasReleasedAfter(progress.Head.Lsn)))
+            GiveUp(led.Source.Shard,
+                "the log released records before they were archived, because the archive slot was dropped or re-created, "
+                + "or no replica had them intact");
+    }
+
+    private List<ShardProgress> Archiving() => [.. Select(static led => led.Progress is not null).Select(static led => led.Progress!)];
+
+    /// <summary>The last record that this process knows to be archived.</summary>
+    private Lsn HeadOf(ArchivingShard led)
+    {
+        lock (_lock)
+        {
+            var earlier = _heads.GetValueOrDefault(led.Source.Shard);
+            return Lsn.Max(led.Progress?.Head.Lsn ?? Lsn.None, earlier.Branch == led.Source.Branch ? earlier.Lsn : Lsn.None);
+        }
+    }
+
+    /// <summary>The heads of all shards that this process has archived, including those that other nodes now lead.</summary>
+    private List<ArchiveHead> Heads()
+    {
+        lock (_lock)
+        {
+            foreach (var (shard, led) in _led)
+            {
+                if (led.Progress is { Head: { Lsn.IsNone: false } head })
+                    _heads[shard] = new ArchiveHead(shard, head.Lsn, head.Digest) { Branch = led.Source.Branch };
+            }
+
+            return [.. _heads.Values];
+        }
+    }
+
+    private async Task OpenAsync(CancellationToken cancellation)
+    {
+        if (_context is not null)
+            return;
+        await _opening.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            if (_context is not null)
+                return;
+            var store = await _options.Open(cancellation).ConfigureAwait(false);
+            var ended = PreviousProcesses.Read(_options.SpoolFolder);
+            var context = new UploadContext
+            {
+                Store = store,
+                Root = _options.Root,
+                Node = _options.Node,
+                Encoding = (_options.Compress ? ArchiveEncoding.Lz4 : 0) | (_options.Recipients.Count > 0 ? ArchiveEncoding.Age : 0),
+                Recipients = _options.Recipients,
+                Retries = _options.Retries,
+                UploadSpool = new UploadSpool(_options.SpoolFolder),
+                MayUpload = () => MayUpload,
+                Counters = Counters,
+            };
+            PreviousProcesses.Write(_options.SpoolFolder, ended, _options.Process);
+            _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended);
+            _sides = new SideReader(context.Store, context.Root.Path, context.Retries);
+            _clearing = new RetentionRunner(context.Store, context.Root, context.Retries);
+            _keeper = new TailKeeper(context);
+            _look = new ArchiveInspector(_sides, _keeper, _lock);
+            _tails = new TailUploader(context, _keeper);
+            _segments = new SegmentUploader(context, _options.SegmentsPerRound);
+            _context = context;
+        }
+        finally
+        {
+            _opening.Release();
+        }
+    }
+
+    /// <summary>Records the gap between the archive's end and the snapshot that starts the new chain.</summary>
+    private async Task RecordGapAsync(ArchivingShard led, LogPoint snapshot, long time, CancellationToken cancellation)
+    {
+        if (led.Progress is not null || led.Found is not { Known.Lsn: { IsNone: false } known } || known >= snapshot.Lsn)
+            return;
+        _context!.CheckLease();
+        var (first, last) = (known.Next, snapshot.Lsn);
+        var range = new ArchiveRange
+        {
+            Shard = led.Source.Shard,
+            Branch = led.Source.Branch,
+            First = first,
+            Last = last,
+            Marks = [],
+            Terms = [],
+            FirstTime = 0,
+            LastTime = time
+        };
+        var name = ArchiveNames.InBranch(ArchiveNames.Gap(range.Shard, first, last), range.Branch);
+        var gap = _context.Describe(ArchiveObjectKind.Gap, name, [], [range]) with
+        {
+            Encoding = ArchiveEncoding.Plain,
+            Recipients = null,
+            Reason = led.Problem ?? "the records were no longer in the log when archiving resumed",
+        };
+        await ArchiveUpload.PutAsync(_context.Store, _context.Root.Path, gap, [], _context.Retries, cancellation).ConfigureAwait(false);
+    }
+}

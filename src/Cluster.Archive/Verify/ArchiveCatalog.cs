@@ -1,0 +1,242 @@
+using System.Collections.Concurrent;
+using Cluster.Storage.Archive.Chain;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Stores;
+
+namespace Cluster.Storage.Archive.Verify;
+
+/// <summary>
+/// All metadata objects of an archive, read once and checked against the listing. Reads no content. Every inconsistency becomes a finding,
+/// and the affected object is excluded from the chains, so any resulting loss shows as a hole.
+/// </summary>
+public sealed class ArchiveCatalog
+{
+    private const int ReadsAtOnce = 16;
+    private const int ListingsMax = 4;
+
+    private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
+    private readonly List<ArchiveFinding> _findings = [];
+    private readonly Dictionary<string, long?> _storedAt = new(StringComparer.Ordinal);
+
+    /// <summary>The parsed content or the error of each metadata object, by name.</summary>
+    private readonly ConcurrentDictionary<string, object> _small = new(StringComparer.Ordinal);
+
+    private ArchiveCatalog(ArchiveRoot root) => Root = root;
+
+    public ArchiveRoot Root { get; }
+
+    /// <summary>Sorted by name. Includes unusable objects.</summary>
+    public IReadOnlyList<ArchiveObject> Objects { get; private set; } = [];
+
+    /// <summary>The newest; null if there is none.</summary>
+    public ArchiveInfo? Info { get; private set; }
+
+    public IReadOnlyList<ArchiveHead> Heads { get; private set; } = [];
+
+    public IReadOnlyList<ArchiveFinding> Findings => _findings;
+
+    /// <summary>All expected or present shards, the meta shard first.</summary>
+    public IReadOnlyList<int> Shards
+    {
+        get
+        {
+            var shards = new SortedSet<int>(Heads.Select(static head => head.Shard));
+            for (var shard = -1; shard < (Info?.ShardCount ?? -1); shard++)
+                shards.Add(shard);
+            foreach (var value in Objects)
+            {
+                foreach (var range in value.Ranges)
+                    shards.Add(range.Shard);
+            }
+
+            return [.. shards];
+        }
+    }
+
+    /// <summary>Data shards. Without <see cref="Info"/> it is a lower bound: the highest shard that anything names.</summary>
+    public int ShardCount => Info?.ShardCount ?? Math.Max(0, Shards.DefaultIfEmpty().Max()) + 1;
+
+    /// <summary>The shards that a restore needs, the meta shard first.</summary>
+    public IEnumerable<int> RequiredShards => Enumerable.Range(-1, ShardCount + 1).Union(Shards);
+
+    /// <summary>When the store last saw a write, by its own clock, µs since 1970. Null if it has no modification times.</summary>
+    public long? LastStoredAt => _storedAt.Values.Max();
+
+    /// <summary>The store's modification time of the side object, µs since 1970.</summary>
+    public long? StoredAt(ArchiveObject value) => _storedAt.GetValueOrDefault(value.SideName);
+
+    /// <summary>Lists and reads. Throws <see cref="ObjectStoreException"/> if the store cannot be read at all.</summary>
+    public static Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, CancellationToken cancellation = default) =>
+        ReadAsync(store, root, policy, known: null, cancellation);
+
+    /// <summary>
+    /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
+    /// not be in the listing.
+    /// </summary>
+    public static async Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var catalog = await ReadOnceAsync(store, root, policy, known, cancellation).ConfigureAwait(false);
+            if (attempt == ListingsMax || !catalog._small.Values.Any(static read => read is ArchiveException { IsMissing: true }))
+                return catalog;
+            known = catalog;
+        }
+    }
+
+    private static async Task<ArchiveCatalog> ReadOnceAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+    {
+        var listed = new SortedDictionary<string, long>(StringComparer.Ordinal);
+        var catalog = new ArchiveCatalog(root);
+        await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
+        {
+            var name = item.Name[root.Path.Length..];
+            listed[name] = item.Bytes;
+            catalog._storedAt[name] = (item.Modified - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
+        }
+
+        var small = catalog._small;
+        await Parallel.ForEachAsync(
+            listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown)),
+            new ParallelOptions { MaxDegreeOfParallelism = ReadsAtOnce, CancellationToken = cancellation },
+            async (name, token) =>
+                small[name] = known?._small.GetValueOrDefault(name) is { } read and not (ArchiveException or ArchiveLeaseDocument)
+                ? read
+                : await ReadOneAsync(store, root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
+        catalog.Take(listed, small);
+        return catalog;
+    }
+
+    /// <summary>Records a finding and excludes its object from the chains.</summary>
+    public void Report(ArchiveFinding finding, ArchiveObject value)
+    {
+        _findings.Add(finding);
+        _unusable.Add(value.Name);
+    }
+
+    public bool IsUsable(ArchiveObject value) => !_unusable.Contains(value.Name);
+
+    /// <summary>Adds heads that the archive is known to have reached, regardless of its leases.</summary>
+    public void Expect(IReadOnlyList<ArchiveHead> heads)
+    {
+        var ends = Ends();
+        Heads = [.. Heads, .. heads.Select(head => head with { Branch = ends.GetValueOrDefault(head.Shard).Branch })];
+    }
+
+    /// <summary>The last record ever archived for each shard, according to all leases and objects, including unusable ones.</summary>
+    public Dictionary<int, Lsn> KnownEnds() => Ends().ToDictionary(static end => end.Key, static end => end.Value.Last);
+
+    /// <summary>Of each shard's newest branch.</summary>
+    internal Dictionary<int, (int Branch, Lsn Last)> Ends() => Objects
+        .Where(value => value.ClusterId == Root.Cluster && value.Generation == Root.Generation)
+        .SelectMany(static value => value.Ranges, static (_, range) => (range.Shard, End: (range.Branch, range.Last)))
+        .Concat(Heads.Select(static head => (head.Shard, End: (head.Branch, Last: head.Lsn))))
+        .GroupBy(static item => item.Shard).ToDictionary(static ends => ends.Key, static ends => ends.Max(static item => item.End));
+
+    public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads);
+
+    /// <summary>The findings from each shard's chains of usable objects.</summary>
+    public List<ArchiveFinding> ChainFindings()
+    {
+        var findings = new List<ArchiveFinding>();
+        if (Info is null)
+            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
+                "no object records the number of shards, so a missing shard cannot be detected"));
+        if (Heads.Count == 0 && Objects.Count > 0)
+            findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
+                "no lease records how far the shards were archived, so a loss of the newest objects cannot be detected"));
+        var shards = Shards.Select(Chains).ToList();
+        foreach (var chains in shards)
+            ShardFindings.Add(findings, chains, Heads);
+        findings.AddRange(ShardFindings.Unused(shards));
+        return findings;
+    }
+
+    private static async Task<object> ReadOneAsync(
+        IObjectStore store, ArchiveRoot root, string name, RetryPolicy policy, CancellationToken cancellation)
+    {
+        try
+        {
+            var bytes = await ObjectTransfer.ReadAsync(store, root.Path + name, SealedJson.BytesMax, policy, cancellation)
+                .ConfigureAwait(false);
+            return ArchiveNames.KindOf(name) switch
+            {
+                ArchiveNameKind.Lease => ArchiveLeaseDocument.Decode(bytes, name),
+                ArchiveNameKind.Info => ArchiveInfo.Decode(bytes, name),
+                _ => ArchiveObjectCodec.Decode(bytes, name),
+            };
+        }
+        catch (ArchiveException error)
+        {
+            return error;
+        }
+        catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.NotFound or ObjectStoreProblem.Invalid)
+        {
+            return new ArchiveException(name, error.Problem == ObjectStoreProblem.NotFound
+                ? "it disappeared after it was listed: try again if the archive is in use"
+                : error.Message, error);
+        }
+    }
+
+    private void Take(SortedDictionary<string, long> listed, ConcurrentDictionary<string, object> small)
+    {
+        var objects = new List<ArchiveObject>();
+        var heads = new List<ArchiveHead>();
+        var referenced = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var (name, bytes) in listed)
+        {
+            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown)
+                _findings.Add(new(ArchiveFindingKind.Foreign, name, "not a valid name for an archive object"));
+            if (!small.TryGetValue(name, out var read))
+                continue;
+            switch (read)
+            {
+                case ArchiveException error:
+                    _findings.Add(new(ArchiveFindingKind.Unreadable, name, error.Reason));
+                    break;
+                case ArchiveLeaseDocument lease:
+                    heads.AddRange(lease.Heads);
+                    break;
+                case ArchiveInfo info:
+                    if (info.ClusterId != Root.Cluster || info.Generation != Root.Generation)
+                        _findings.Add(new(ArchiveFindingKind.Misplaced, name,
+                            $"it belongs to cluster {info.ClusterId}, generation {info.Generation}"));
+                    else if (Info is null || info.Sequence > Info.Sequence)
+                        Info = info;
+                    break;
+                case ArchiveObject value:
+                    objects.Add(value);
+                    CompareFiles(value, listed, referenced);
+                    break;
+            }
+        }
+
+        foreach (var name in listed.Keys)
+        {
+            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Data && !referenced.Contains(name))
+                _findings.Add(new(ArchiveFindingKind.WithoutSide, name,
+                    "no readable side object refers to it: its upload is in progress or was interrupted, or the side object is lost"));
+        }
+
+        Objects = objects;
+        Heads = heads;
+    }
+
+    private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> referenced)
+    {
+        if (value.ClusterId != Root.Cluster || value.Generation != Root.Generation)
+            Report(new(ArchiveFindingKind.Misplaced, value.SideName,
+                $"it belongs to cluster {value.ClusterId}, generation {value.Generation}"), value);
+        foreach (var file in value.Files)
+        {
+            referenced.Add(file.Name);
+            if (!listed.TryGetValue(file.Name, out var bytes))
+                Report(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"), value);
+            else if (bytes != file.Bytes)
+                Report(new(ArchiveFindingKind.Changed, file.Name, $"it has {bytes} bytes, expected {file.Bytes}"), value);
+        }
+    }
+}

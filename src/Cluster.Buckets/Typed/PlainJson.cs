@@ -1,0 +1,62 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>A document as the serializer reads it, without type wrappers. A converter can ask for the stored value at its token.</summary>
+internal sealed class PlainJson(byte[] bson)
+{
+    [ThreadStatic]
+    private static PlainJson? t_current;
+
+    private readonly ArrayBufferWriter<byte> _json = new(2 * bson.Length + 256);
+    private Dictionary<long, BsonValue>? _byOffset;
+
+    public static object? Read(byte[] bson, Type type, JsonSerializerOptions options)
+    {
+        var outer = t_current;
+        var json = (t_current = new PlainJson(bson))._json;
+        try
+        {
+            JsonText.Write(json, RawValue.Document(bson), JsonForm.Plain);
+            return JsonSerializer.Deserialize(json.WrittenSpan, type, options);
+        }
+        finally
+        {
+            t_current = outer;
+        }
+    }
+
+    public static BsonValue ReadStored(ref Utf8JsonReader reader)
+    {
+        // By address, because the reader that a nested call of the serializer makes counts from its own start.
+        if (t_current is not { } current || !current._json.WrittenSpan.Overlaps(reader.ValueSpan, out int offset))
+            return JsonInput.Parse(JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref reader)).ToArray(), exact: true);
+        var value = current.At(reader.TokenType == JsonTokenType.String ? offset - 1 : offset);
+        reader.Skip();
+        return value;
+    }
+
+    private BsonValue At(int offset)
+    {
+        if (_byOffset is null)
+        {
+            _byOffset = [];
+            var reader = new Utf8JsonReader(_json.WrittenSpan, new JsonReaderOptions { MaxDepth = 2 * RawBson.DepthMax });
+            Locate(ref reader, RawBson.Decode(bson));
+        }
+
+        return _byOffset.GetValueOrDefault(offset) ?? throw new JsonException();
+    }
+
+    private void Locate(ref Utf8JsonReader reader, BsonValue value)
+    {
+        do reader.Read();
+        while (reader.TokenType is JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray);
+        _byOffset![reader.TokenStartIndex] = value;
+        if (((value as BsonDocument)?.Values ?? (value as BsonArray)?.Values) is not { } parts) reader.Skip();
+        else foreach (var part in parts) Locate(ref reader, part);
+    }
+}

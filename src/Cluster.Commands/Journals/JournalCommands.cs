@@ -1,0 +1,59 @@
+using static Cluster.Commands.KeyPositions;
+
+namespace Cluster.Commands;
+
+/// <summary>
+/// The server's side of the replicated Akka.Persistence plugin (docs/design/journal.md). A key names a partition, whose data lies in system
+/// keys of that key's shard. Every command may be repeated.
+/// </summary>
+internal static class JournalCommands
+{
+    /// <summary>No record may hold both system keys and others.</summary>
+    private const CommandTraits Alone = CommandTraits.NoMulti | CommandTraits.NoScript;
+
+    private const CommandTraits Reads = CommandTraits.ReadOnly | Alone, Writes = CommandTraits.Write | Alone;
+
+    public static readonly DataCommand[] All =
+    [
+        new("journal.append", -4, Writes, OneKey, "key time write [write ...]", "Appends events, unless their writer is stale.",
+            EventChanges.Append),
+        new("journal.delete", 4, Writes, OneKey, "key id last", "Deletes the oldest events of a persistence id.", EventChanges.Delete),
+        new("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.", SeriesReads.Read),
+        new("journal.last", -3, Reads, new(2, -1), "series key [key ...]", "Returns the highest numbers of a series.", SeriesReads.Last),
+        new("journal.close", -4, Writes, new(3, -1), "series time key [key ...]", "Makes all later events get a higher time.",
+            SeriesReads.Close),
+        new("journal.wait", -6, Reads | CommandTraits.Blocking, Counted(3), "timeout series numkeys key [key ...] last [last ...]",
+            "Waits until a series grows.", SeriesReads.Wait),
+        new("journal.save", 9, Writes, OneKey, "key id number token timestamp part parts bytes", "Stores a part of a snapshot.",
+            SnapshotCommands.Save),
+        new("journal.list", 4, Reads, OneKey, "key id last", "Lists the newest snapshots up to a number.", SnapshotCommands.List),
+        new("journal.load", 5, Reads, OneKey, "key id token part", "Returns a part of a snapshot.", SnapshotCommands.Load),
+        new("journal.drop", 5, Writes, OneKey, "key id number token", "Deletes a snapshot.", SnapshotCommands.Drop),
+        new("journal.lease", 5, Writes, OneKey, "key name holder milliseconds", "Takes or renews a lease; 0 releases it.", Lease),
+        new("journal.shard", 2, Reads, OneKey, "key", "Returns the shard of a partition.", Shard),
+    ];
+
+    /// <summary>C45. Replies with 0 if another holder has the lease.</summary>
+    private static void Lease(ref CommandCall call)
+    {
+        var staged = call.Keys.Staged;
+        long micros = 1000 * call.Number(4, most: int.MaxValue);
+        var key = JournalKeys.Of(call[1], JournalKeys.Lease, call[2], call.Keys.Scratch);
+        var value = call.Keys.ReadString(key);
+        int at = 0;
+        long until = value.Length == 0 ? 0 : Varint.Read(value.Span, ref at);
+        bool isTaken = until > staged.ClusterTime && !value.Span[at..].SequenceEqual(call[3]);
+        call.Reply.Integer(isTaken ? 0 : 1);
+        if (isTaken) return;
+        if (micros > 0)
+        {
+            value.Clear();
+            value.AppendVarint(Math.Max(until, staged.ClusterTime + micros));
+            value.Append(call[3]);
+            staged.Put(key, value.Span);
+        }
+        else if (until > 0) staged.Delete(key);
+    }
+
+    private static void Shard(ref CommandCall call) => call.Reply.Integer(HashSlot.ToShard(HashSlot.Of(call[1]), call.Keys.Staged.Shards));
+}

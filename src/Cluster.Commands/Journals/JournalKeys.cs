@@ -1,0 +1,32 @@
+using Cluster.Storage.Keys;
+
+namespace Cluster.Commands;
+
+/// <summary>The system keys of a journal's partitions (docs/formats/journal.md).</summary>
+internal static class JournalKeys
+{
+    internal const byte Events = (byte)'e', All = (byte)'a', Tag = (byte)'t', Ids = (byte)'i', Snapshots = (byte)'s';
+    internal const byte Part = (byte)'p', Upload = (byte)'u', Clock = (byte)'c', Lease = (byte)'l';
+
+    private const int NameBytesMax = 2048;
+
+    /// <summary>Whether a system key holds events or snapshots. These count against the memory like a client's keys.</summary>
+    public static bool HoldsData(ReadOnlySpan<byte> systemKey) =>
+        systemKey[SystemKeys.Prefix.Length..] is [(byte)'j', (byte)'r', (byte)'/', not (Clock or Lease), ..];
+
+    /// <summary>The key that changes whenever the series gets an entry.</summary>
+    public static ReadOnlySpan<byte> HeadOf(ReadOnlySpan<byte> partition, ReadOnlySpan<byte> series, ByteBuffer to) =>
+        Of(partition, series[0], series[1..], to);
+
+    internal static ReadOnlySpan<byte> Of(scoped ReadOnlySpan<byte> partition, byte kind, scoped ReadOnlySpan<byte> name, ByteBuffer to)
+    {
+        if (Math.Max(partition.Length, name.Length) > NameBytesMax)
+            throw new CommandLimitException($"ERR a name in a journal may have at most {NameBytesMax} bytes");
+        to.Assign(SystemKeys.Prefix);
+        to.Append("jr/"u8);
+        to.Append(kind);
+        to.AppendSized(partition);
+        to.AppendSized(name);
+        return to.Span;
+    }
+}

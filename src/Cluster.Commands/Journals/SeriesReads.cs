@@ -1,0 +1,93 @@
+namespace Cluster.Commands;
+
+/// <summary>What recoveries and queries ask. An argument names a series by its kind's letter, followed by the id or tag.</summary>
+internal static class SeriesReads
+{
+    private const int PageBytes = 128 << 10;
+
+    /// <summary>About a hundred pointers, each of which costs a few reads.</summary>
+    private const int IndexPageBytes = 3 << 10;
+
+    /// <summary>Replies with the number through which it has read, and the entries. A pointer is followed by its event.</summary>
+    public static void Read(ref CommandCall call)
+    {
+        var series = new Series(call.Keys);
+        Open(ref series, call[1], call[2]);
+        bool isIndex = call[2][0] is JournalKeys.All or JournalKeys.Tag;
+        var page = call.Keys.RentBuffer();
+        long through = series.Read(call.Number(3), call.Number(4), page, isIndex ? IndexPageBytes : PageBytes);
+        if (isIndex) page = Resolve(call.Keys, call[1], page, ref through);
+        call.Reply.ArrayHeader(2);
+        call.Reply.Integer(through);
+        call.Reply.Bulk(page.Span);
+    }
+
+    public static void Last(ref CommandCall call) => ReplyWithLast(ref call, firstKey: 2);
+
+    public static void Close(ref CommandCall call)
+    {
+        long time = call.Time(2);
+        var clock = new PartitionClock(call.Keys);
+        for (int key = 3; key < call.Count; key++)
+            if (clock.Read(call[key]) < time) clock.Write(call[key], time);
+        ReplyWithLast(ref call, firstKey: 3);
+    }
+
+    /// <summary>Replies with the highest number, once the series has passed the given one in any of the partitions.</summary>
+    public static void Wait(ref CommandCall call)
+    {
+        const int name = 2, firstKey = 4;
+        if (!call.TryTimeoutSeconds(1)) return;
+        int rest = call.Count - firstKey, partitions = (int)call.Number(3, least: (rest + 1) / 2, most: rest / 2);
+        var series = new Series(call.Keys);
+        long last = 0;
+        for (int key = firstKey; key < firstKey + partitions; key++)
+        {
+            Open(ref series, call[key], call[name]);
+            if (series.Last > call.Number(key + partitions)) last = Math.Max(last, series.Last);
+        }
+
+        if (last > 0) call.Reply.Integer(last);
+        else call.WaitForSeries(name, firstKey, partitions);
+    }
+
+    private static void ReplyWithLast(ref CommandCall call, int firstKey)
+    {
+        var series = new Series(call.Keys);
+        call.Reply.ArrayHeader(call.Count - firstKey);
+        for (int key = firstKey; key < call.Count; key++)
+        {
+            Open(ref series, call[key], call[1]);
+            call.Reply.Integer(series.Last);
+        }
+    }
+
+    private static ByteBuffer Resolve(Keyspace keys, ReadOnlySpan<byte> partition, ByteBuffer pointers, ref long through)
+    {
+        var events = new Series(keys);
+        ByteBuffer page = keys.RentBuffer(), found = keys.RentBuffer();
+        for (var entry = default(SeriesEntry); entry.End < pointers.Length;)
+        {
+            entry = SeriesEntry.At(pointers.Span, entry.End);
+            var pointer = entry.ValueIn(pointers);
+            int at = 0;
+            long number = Varint.Read(pointer, ref at);
+            events.Open(partition, JournalKeys.Events, JournalFields.ReadSized(pointer, ref at));
+            if (!events.TryFind(number, found, out var stored)) throw new InvalidDataException("a journal's index names a missing event");
+            found.Splice(0, found.Length - stored.Length, pointer);
+            SeriesEntry.WriteValue(page, entry.Number, found.Span);
+            if (page.Length < PageBytes) continue;
+            through = entry.Number;
+            break;
+        }
+
+        return page;
+    }
+
+    private static void Open(ref Series series, scoped ReadOnlySpan<byte> partition, scoped ReadOnlySpan<byte> name)
+    {
+        if (name is not ([JournalKeys.All or JournalKeys.Ids] or [JournalKeys.Events or JournalKeys.Tag, ..]))
+            throw new CommandLimitException("ERR a series is 'a', 'i', 'e' with a persistence id, or 't' with a tag");
+        series.Open(partition, name[0], name[1..]);
+    }
+}

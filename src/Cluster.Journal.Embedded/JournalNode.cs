@@ -1,0 +1,29 @@
+using Cluster.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Akka.Persistence.Replicated;
+
+/// <summary>Adds the node that stores an application's journal to that application's host.</summary>
+public static class JournalNode
+{
+    /// <summary>Runs a node while the host runs. <see cref="ReplicatedPersistence.WithReplicatedPersistence"/> finds it.</summary>
+    /// <param name="services">They must not have Akka yet, so that the node starts before the actors and stops after them.</param>
+    /// <param name="configuration">
+    /// A section with the options of an embedded node: NodeName, DataDirectory, Port, HttpPort, RemotingPort, SeedNodes, BootstrapExpect,
+    /// ConfigFiles, Settings and WaitUntilReady. Any other key is an error.
+    /// </param>
+    public static IServiceCollection AddJournalNode(this IServiceCollection services, IConfiguration configuration)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        if (services.Any(service => service.ServiceType == typeof(Akka.Hosting.AkkaConfigurationBuilder)))
+            throw new InvalidOperationException("Call AddJournalNode before AddAkka: the node has to outlive the actors.");
+        services.AddCluster(options => configuration.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true));
+        return services.AddSingleton<StoreSettings.LocalEndpoint>(provider => async cancellation =>
+        {
+            var node = provider.GetRequiredService<ClusterNode>();
+            await node.WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
+            return node.Endpoint;
+        });
+    }
+}

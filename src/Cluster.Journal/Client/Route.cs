@@ -1,0 +1,72 @@
+using System.Diagnostics;
+using System.Net;
+using System.Security.Authentication;
+
+namespace Akka.Persistence.Replicated;
+
+/// <summary>
+/// The way to one shard: a connection that is replaced by one to the next node when it fails. Commands are repeated whatever their
+/// outcome was, so each must be idempotent, and those in flight have no order among each other.
+/// </summary>
+internal sealed class Route(StoreSettings settings, CancellationToken life)
+{
+    private const int PauseMillisMax = 250;
+
+    private readonly Lock _lock = new();
+    private Connection? _connection;
+    private CancellationTokenRegistration _closing;
+    private DnsEndPoint? _redirect;
+    private uint _turn = (uint)Random.Shared.Next();
+
+    /// <exception cref="IOException">The command was refused, or its outcome is unknown after the timeout.</exception>
+    public async Task<Reply> CallAsync(Request request, TimeSpan? timeout = null)
+    {
+        var (began, limit) = (Stopwatch.GetTimestamp(), timeout ?? settings.Timeout);
+        for (int pause = 0; ; pause = Math.Min(2 * pause + 5, PauseMillisMax))
+        {
+            var connection = Connect();
+            bool isAnswered = false;
+            try
+            {
+                var reply = await connection.SendAsync(request).WaitAsync(limit / 3).ConfigureAwait(false);
+                isAnswered = true;
+                return reply.Error is { } error ? throw new RefusedException(error) : reply;
+            }
+            catch (Exception failure) when (failure is IOException or TimeoutException)
+            {
+                bool isFinal = failure is RefusedException { IsPassing: false } or { InnerException: AuthenticationException };
+                if (!isAnswered || !(isFinal || failure is RefusedException { Code: "TRYAGAIN" })) Leave(connection, failure);
+                if (isFinal) throw;
+                if (Stopwatch.GetElapsedTime(began) >= limit)
+                    throw new IOException($"No node has served the journal for {limit:g}. {connection.Node}: {failure.Message}", failure);
+            }
+
+            await Task.Delay(pause, life).ConfigureAwait(false);
+        }
+    }
+
+    private Connection Connect()
+    {
+        life.ThrowIfCancellationRequested();
+        lock (_lock)
+        {
+            if (_connection is not null) return _connection;
+            _connection = new Connection(settings, _turn, _redirect);
+            _closing = life.Register(_connection.Dispose);
+            return _connection;
+        }
+    }
+
+    private void Leave(Connection connection, Exception cause)
+    {
+        connection.Close(cause);
+        lock (_lock)
+        {
+            if (_connection != connection) return;
+            _closing.Unregister();
+            if (_redirect is null) _turn++;
+            _connection = null;
+            _redirect = cause is RefusedException { Code: "MOVED" } ? StoreSettings.ParseEndpoint(cause.Message.Split(' ')[^1]) : null;
+        }
+    }
+}

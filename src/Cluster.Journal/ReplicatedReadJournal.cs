@@ -1,0 +1,105 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+
+namespace Akka.Persistence.Replicated;
+
+/// <summary>
+/// The queries of the replicated journal. Every offset is a <see cref="Sequence"/>. A query that starts at a stored offset gets exactly
+/// the events after it. A stream fails if a shard that it needs stays unavailable for the timeout.
+/// </summary>
+public sealed class ReplicatedReadJournal :
+    IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
+    IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery, ICurrentAllEventsQuery
+{
+    /// <summary>The plugin id for <see cref="PersistenceQuery.ReadJournalFor{TJournal}(string)"/>.</summary>
+    public const string Identifier = "akka.persistence.query.journal.replicated";
+
+    private readonly Store _store;
+    private readonly PayloadCodec _codec;
+    private readonly EventAdapters _adapters;
+
+    internal ReplicatedReadJournal(ExtendedActorSystem system)
+    {
+        (_store, _codec) = (Store.Of(system), new PayloadCodec(system));
+        _adapters = Persistence.Instance.Apply(system).AdaptersFor(ReplicatedPersistence.JournalId);
+    }
+
+    /// <summary>Each id that has ever had an event, once, and then the new ones.</summary>
+    public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
+
+    /// <summary>Each id that has ever had an event, once.</summary>
+    public Source<string, NotUsed> CurrentPersistenceIds() => Ids(isLive: false);
+
+    /// <summary>The events of one id within both bounds. It waits for those that are not stored yet.</summary>
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: true);
+
+    /// <summary>The stored events of one id within both bounds.</summary>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: false);
+
+    /// <summary>The events with a tag after an offset, and then the new ones.</summary>
+    public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset = null) =>
+        Indexed(SeriesNames.Tag(tag), offset, isLive: true);
+
+    /// <summary>The events with a tag after an offset, with all that were acknowledged before the stream began.</summary>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) =>
+        Indexed(SeriesNames.Tag(tag), offset, isLive: false);
+
+    /// <summary>The events after an offset, and then the new ones.</summary>
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) => Indexed(SeriesNames.All, offset, isLive: true);
+
+    /// <summary>The events after an offset, with all that were acknowledged before the stream began.</summary>
+    public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset = null) => Indexed(SeriesNames.All, offset, isLive: false);
+
+    /// <summary>The buffer lets a stream complete without further demand.</summary>
+    private static Source<T, NotUsed> Stream<T>(Func<IAsyncEnumerable<List<Entry>>> pages, Func<Entry, IEnumerable<T>> decode) =>
+        Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
+
+    private Source<string, NotUsed> Ids(bool isLive) =>
+        Stream<string>(() => new Feed(_store, SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+
+    private Source<EventEnvelope, NotUsed> Indexed(string series, Offset? offset, bool isLive)
+    {
+        long after = offset switch
+        {
+            null or NoOffset => 0,
+            Sequence sequence => Math.Max(0, sequence.Value),
+            _ => throw new ArgumentException($"The offset must be a Sequence or NoOffset, not a {offset.GetType().Name}.", nameof(offset)),
+        };
+        return Stream(() => new Feed(_store, series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
+    }
+
+    private Source<EventEnvelope, NotUsed> ById(string id, long first, long last, bool isLive) =>
+        Stream(() => ReadByIdAsync(id, Math.Max(first, 1), last, isLive), entry => Unpack(entry.Number, id, entry));
+
+    private async IAsyncEnumerable<List<Entry>> ReadByIdAsync(
+        string id, long first, long last, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
+    {
+        using var life = new Lifetime(_store.Life, stop);
+        var (partition, series) = (_store.PartitionOf(id), SeriesNames.Events(id));
+        var watch = new SeriesWatch(_store, series, [partition], life.Token);
+        for (var next = partition.HighestAsync(id); ; next = watch.WaitAsync(first - 1))
+        {
+            long highest = await next.ConfigureAwait(false);
+            await foreach (var page in partition.ReadAsync(series, first, Math.Min(last, highest)).ConfigureAwait(false)) yield return page;
+            first = Math.Max(first, highest + 1);
+            if (!isLive || first > last) yield break;
+        }
+    }
+
+    /// <summary>If an adapter makes several events of one, only the last has its offset. Resuming at another repeats them all.</summary>
+    private EventEnvelope[] Unpack(long number, string id, Entry entry)
+    {
+        if (StoredEvent.Read(entry) is not { IsGap: false } stored) return [];
+        object payload = _codec.Read(stored.Payload);
+        object[] events = [.. _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events];
+        long offset = Feed.OffsetOf(stored.Time, _store.PartitionOf(id));
+        return [.. events.Select((one, i) =>
+            new EventEnvelope(new Sequence(i == events.Length - 1 ? offset : offset - 1), id, number, one, stored.Timestamp, stored.Tags))];
+    }
+}

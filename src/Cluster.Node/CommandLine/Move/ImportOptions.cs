@@ -1,0 +1,14 @@
+namespace Cluster.Node.CommandLine.Move;
+
+/// <summary>What the user has asked of `cluster import`, and where it reports.</summary>
+internal sealed record ImportOptions(DatabaseMap Map, MoveLog Log, CancellationToken Stop)
+{
+    public bool Replaces { get; init; }
+
+    public bool Flushes { get; init; }
+
+    public bool IsPartial { get; init; }
+
+    /// <summary>Those of the cluster. A dry run without --into assumes the most.</summary>
+    public int Shards { get; init; } = HashSlot.Count;
+}

@@ -1,0 +1,143 @@
+using System.CommandLine;
+using Cluster.Node.Hosting;
+
+namespace Cluster.Node.CommandLine.Move;
+
+/// <summary>`import`: brings the data of Redis or Valkey into a running cluster (docs/redis/moving.md).</summary>
+internal sealed class ImportVerb
+{
+    private readonly Argument<string?> _source = new("source")
+    {
+        Description = "An RDB file, an append-only file or folder, or redis://[[USER]:PASSWORD@]HOST:PORT (rediss:// for TLS). "
+            + $"The password may be in {SourceAddress.PasswordVariable} instead.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string?> _into = new("--into")
+    {
+        Description = "Address of any node, or of several with commas between them.",
+        HelpName = "HOST:PORT",
+    };
+
+    private readonly Option<string[]> _databases = DatabaseMap.Option();
+    private readonly Option<bool> _dryRun = Flag("--dry-run", "Writes nothing, and names what cannot come.");
+    private readonly Option<bool> _replace = Flag("--replace", "Replaces existing keys and libraries by those of an RDB file.");
+    private readonly Option<bool> _flush = Flag("--flush", "Allows emptying the databases that the source uses, and the functions.");
+    private readonly Option<bool> _partial = Flag("--partial", "Leaves out what cannot come, and reads a file up to its damage.");
+    private readonly Option<bool> _follow = Flag("--follow", "Keeps following a server. Ctrl-C finishes the move once it is in step.");
+    private readonly Option<bool> _verify = Flag("--verify", "Only compares both sides; with --follow, after the move has finished.");
+    private readonly Option<bool> _finish = Flag("--finish", "Ends an interrupted move where it is, without its source.");
+    private volatile LiveMove? _move;
+
+    public static Command Create() => new ImportVerb().Build();
+
+    private static Option<bool> Flag(string name, string description) => new(name) { Description = description };
+
+    private static void Finish(TargetCluster cluster, ImportOptions options)
+    {
+        using var claim = new ImportClaim(cluster, options, mayContinue: _ => true);
+        string? source = claim.Record.Source;
+        claim.Finish();
+        options.Log.Say(source is null ? "no move was unfinished" : $"ended the import of {source} with what had arrived");
+    }
+
+    private static void ReadSnapshots(SourceServers servers, KeySink keys, Inventory found, ImportOptions options)
+    {
+        foreach (var master in servers.FirstMasters())
+        {
+            using var connection = new ReplicaConnection(servers.Address, master.Address);
+            connection.Copy(keys, found, options);
+        }
+    }
+
+    private static bool DryRun(string source, SourceServers? servers, ImportOptions options)
+    {
+        var found = new Inventory();
+        if (servers is null)
+        {
+            using var files = new SourceFiles(source);
+            return FileImport.Check(files, found, options) || (files.Damage is null ? false : throw new MoveException(files.Damage));
+        }
+
+        ReadSnapshots(servers, new KeySink(), found, options);
+        found.Report(options.Log);
+        options.Log.Say("the commands that the source will send during a move are not checked");
+        return !found.HasObstacles;
+    }
+
+    private static bool Verify(string source, SourceServers? servers, TargetCluster cluster, ImportOptions options)
+    {
+        using var comparison = new Comparison(cluster, options);
+        var found = new Inventory();
+        if (servers is null)
+        {
+            using var files = new SourceFiles(source);
+            files.Read("checking", new KeySink(), replay: null, found, options);
+            if (files.Damage is not null) throw new MoveException(files.Damage);
+            if (found.Commands > 0) throw new NodeRefusedException("--verify needs an RDB file or a server, and this file has commands");
+            files.Read("comparing", comparison.Source, replay: null, new Inventory(), options);
+        }
+        else
+        {
+            comparison.AllowsLaterExpiry = Array.Exists(servers.FirstMasters(), master => master.SendsRelativeTimes);
+            ReadSnapshots(servers, comparison.Source, found, options);
+        }
+
+        found.ReportObstacles(options.Log);
+        return comparison.Complete() && (options.IsPartial || !found.HasObstacles);
+    }
+
+    private Command Build()
+    {
+        var command = new Command("import", "Brings in the data of Redis or Valkey, from its files or while it runs.")
+        {
+            _source, _into, _databases, _dryRun, _replace, _flush, _partial, _follow, _verify, _finish,
+        };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            using var signals = new StopSignals(HangUp.Stops);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var running = MoveAction.RunAsync(parsed, log => Run(parsed, log, stop.Token), () => _move is null ? ""
+                : "Until a move is finished, its keys do not expire: run the command again, or `cluster import --finish`");
+            var signal = signals.Received.ReadAsync(CancellationToken.None).AsTask();
+            if (await Task.WhenAny(running, signal).ConfigureAwait(false) == signal
+                && !(signal.Result == StopSignals.SIGINT && _move?.TryEnd() == true))
+            {
+                await stop.CancelAsync().ConfigureAwait(false);
+            }
+
+            return await running.ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private bool Run(ParseResult parsed, MoveLog log, CancellationToken stop)
+    {
+        var options = new ImportOptions(new DatabaseMap(parsed.GetValue(_databases)!), log, stop)
+        {
+            Replaces = parsed.GetValue(_replace), Flushes = parsed.GetValue(_flush), IsPartial = parsed.GetValue(_partial),
+        };
+        var (source, follows, verifies) = (parsed.GetValue(_source), parsed.GetValue(_follow), parsed.GetValue(_verify));
+        if (parsed.GetValue(_finish) ? source is not null || verifies || parsed.GetValue(_dryRun) : source is null)
+            throw new NodeRefusedException("name a file, a folder or redis://HOST:PORT to import. --finish takes nothing but --into");
+        using var servers = source?.Contains("://") == true ? new SourceServers(new SourceAddress(source.Trim())) : null;
+        if (follows && servers is null) throw new NodeRefusedException("--follow needs a running server: redis://HOST:PORT");
+        if (parsed.GetValue(_dryRun) && parsed.GetValue(_into) is null) return DryRun(source!, servers, options);
+
+        string into = parsed.GetValue(_into) ?? throw new NodeRefusedException("--into HOST:PORT must name a node of the cluster");
+        var cluster = new TargetCluster(into, "--into", log, stop);
+        using (var link = new TargetLink(cluster))
+            if (follows || !verifies) options = options with { Shards = (int)link.Call("IMPORT.STATE", "", 0)[0].Number };
+        if (parsed.GetValue(_dryRun)) return DryRun(source!, servers, options);
+        if (source is null) Finish(cluster, options);
+        else if (servers is null && !verifies) FileImport.Run(source, cluster, options);
+        else if (servers is not null && (follows || !verifies))
+        {
+            var masters = servers.FirstMasters();
+            (_move = new LiveMove(servers, cluster, options)).Run(masters, follows);
+            _move = null;
+        }
+
+        return !verifies || Verify(source!, servers, cluster, options);
+    }
+}

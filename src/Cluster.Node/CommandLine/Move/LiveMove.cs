@@ -1,0 +1,186 @@
+using System.Runtime.ExceptionServices;
+
+namespace Cluster.Node.CommandLine.Move;
+
+/// <summary>
+/// Keeps a cluster in step with a running source, with one <see cref="Follower"/> for each master (docs/design/import.md).
+/// After any break all of them start again from what the shards have stored, as a new process would.
+/// </summary>
+internal sealed class LiveMove(SourceServers source, TargetCluster cluster, ImportOptions options)
+{
+    private const int RoundMillis = 500, SmallBacklogBytes = 16 << 20;
+
+    /// <summary>Each copy burdens the source. After this many in a row that never came into step, another will not either.</summary>
+    private const int CopiesMax = 3;
+
+    private readonly List<Lane> _lanes = [];
+    private readonly List<Follower> _followers = [];
+    private volatile bool _isInStep, _ends;
+    private bool _hasCopied;
+    private int _copies;
+
+    /// <summary>Asks it to take the source's last commands and finish. Returns false if it is too far behind. Any thread.</summary>
+    public bool TryEnd() => _isInStep && (_ends = true);
+
+    public void Run(SourceNode[] first, bool follows)
+    {
+        _ends = !follows;
+        if (first.Min(master => master.Number("repl_backlog_size")) is < SmallBacklogBytes and var backlog && follows)
+            options.Log.Say($"the source keeps only {backlog >> 10} KiB of commands for a break: raise its repl-backlog-size");
+        try
+        {
+            Move(first[0], stale: null);
+        }
+        catch (ObstacleException e) when (options.Flushes && !_hasCopied)
+        {
+            // The new claim fences the batches that are still under way.
+            Move(first[0], e.Message);
+        }
+    }
+
+    private void Move(SourceNode first, string? stale)
+    {
+        using var claim = new ImportClaim(cluster, options,
+            record => record.Map == $"{options.Map}" && (record.Source == source.Address.Seed || IsSuccessor(first, record)));
+        for (string? failure = null; !claim.Record.IsFinishing; options.Stop.WaitHandle.WaitOne(RoundMillis))
+        {
+            try
+            {
+                options.Stop.ThrowIfCancellationRequested();
+                var masters = source.Masters();
+                Prepare(claim, masters, stale);
+                (stale, failure) = (null, null);
+                Follow(claim, masters);
+                break;
+            }
+            catch (StaleCopyException e)
+            {
+                stale = e.Message;
+            }
+            catch (ObstacleException e) when ((_hasCopied || !options.Flushes) && _lanes.Exists(lane => IsCopied(lane, claim)))
+            {
+                throw new MoveException($"{e.Message}. The move cannot resume past this: keep the source's clients from sending it, and "
+                    + "add --flush for a new copy. To give up or to change --db, first run `cluster import --finish`") { IsFinal = true };
+            }
+            catch (IOException e)
+            {
+                if (failure is null) options.Log.Say($"waiting for the source: {failure = e.Message}");
+            }
+            finally
+            {
+                _lanes.ForEach(lane => lane.Dispose());
+                _lanes.Clear();
+            }
+        }
+
+        claim.Finish();
+        options.Log.Say("the move is finished: clients can switch now");
+    }
+
+    private static bool IsCopied(Lane lane, ImportClaim claim) => lane.Shards[0].Note.Copy == claim.Record.Copy;
+
+    /// <summary>Whether the source of the record now has this address, as after a failover.</summary>
+    private bool IsSuccessor(SourceNode master, MoveRecord record)
+    {
+        using var link = new TargetLink(cluster);
+        var position = BatchWriter<SourcePosition>.NoteIn(link.Call("IMPORT.STATE", "", ImportClaim.FirstLane));
+        return position.Copy == record.Copy && master.Continues(position with { Offset = 0 });
+    }
+
+    /// <summary>Leaves either every shard of every lane with a position to continue from, or none and no keys.</summary>
+    private void Prepare(ImportClaim claim, SourceNode[] masters, string? stale)
+    {
+        var record = claim.Record;
+        for (int i = 0; i < masters.Length; i++) _lanes.Add(new Lane(claim, ImportClaim.FirstLane + i, masters.Length));
+        var positions = _lanes.SelectMany((lane, i) => lane.Shards.Select(shard => (Master: masters[i], At: shard.Note))).ToList();
+        if (record.Layout != SourceServers.LayoutOf(masters)) stale = "the source's hash slots have moved";
+        else if (positions.Exists(known => known.At.Copy != record.Copy)) stale ??= "the last copy is incomplete";
+        else if (positions.Find(known => !known.Master.Continues(known.At)).Master is { } other)
+        {
+            // The source may have restarted without its data, and the cluster may have the only copy.
+            stale = $"{other.Address} does not continue the history that was copied";
+            if (!options.Flushes) throw new MoveException($"{stale}. --flush replaces the copy by what it has now");
+        }
+        else if (!claim.IsSealed(record.Copy)) stale = "keys may have been evicted (maxmemory-policy)";
+
+        if (stale is null)
+        {
+            options.Log.Say($"resuming at offset {string.Join(", ", _lanes.Select(lane => lane.Shards.Min(shard => shard.Note.Offset)))}");
+            return;
+        }
+
+        if (++_copies > CopiesMax)
+            throw new MoveException($"{stale}, after {CopiesMax} copies. See the source's log and its client-output-buffer-limit");
+        var used = masters.SelectMany(master => master.Databases).Distinct().ToList();
+        if (!options.IsPartial && used.FindAll(database => options.Map.Of(database) is null) is [var homeless, ..])
+            throw new NodeRefusedException(DatabaseMap.Homeless(homeless));
+        claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), used.Select(options.Map.Of).OfType<int>());
+        _lanes.ForEach(lane => lane.ForgetPositions());
+        _hasCopied = true;
+        options.Log.Say(record.Source is null ? $"copying {string.Join(", ", masters.Select(m => m.Address))}" : $"copying again: {stale}");
+    }
+
+    private void Follow(ImportClaim claim, SourceNode[] masters)
+    {
+        var found = Array.ConvertAll(masters, _ => new Inventory(isStrict: !options.IsPartial));
+        Exception? failure = null;
+        try
+        {
+            for (int i = 0; i < masters.Length; i++)
+            {
+                _followers.Add(new(new ReplicaConnection(source.Address, masters[i].Address), masters[i], _lanes[i], found[i], options));
+                _followers[i].Start(claim.Record.Copy);
+            }
+
+            Watch(masters);
+        }
+        catch (Exception e)
+        {
+            failure = e;
+        }
+
+        _isInStep = false;
+        _followers.ForEach(follower => follower.Dispose());
+        var all = Task.WhenAll(_followers.Select(follower => follower.Running));
+        Task.WaitAny(all);
+        _followers.Clear();
+        foreach (var inventory in found) inventory.ReportObstacles(options.Log);
+        // Closing a connection fails its follower too. A cause that a new connection does not cure comes first.
+        failure = all.Exception?.InnerExceptions.Where(e => e is not (IOException or ObjectDisposedException))
+            .MinBy(e => e is StaleCopyException) ?? failure;
+        // No batch may be under way when the positions are read again.
+        if (failure is IOException or StaleCopyException) _lanes.ForEach(lane => lane.Drain());
+        if (failure is not null) ExceptionDispatchInfo.Throw(failure);
+    }
+
+    /// <summary>The cluster is in step if it has what the source had a round ago.</summary>
+    private void Watch(SourceNode[] earlier)
+    {
+        for (var all = Task.WhenAll(_followers.Select(follower => follower.Running)); ;)
+        {
+            Task.WaitAny([all], RoundMillis, options.Stop);
+            bool ends = _ends, hasEnded = all.IsCompletedSuccessfully;
+            _followers.Find(follower => follower.Running.IsFaulted)?.Running.GetAwaiter().GetResult();
+            var masters = source.Masters();
+            if (!masters.Select(now => (now.Address, now.Slots)).SequenceEqual(earlier.Select(then => (then.Address, then.Slots))))
+                throw new IOException("its masters have changed");
+            long lag = _followers.Select((follower, i) => Math.Max(0, masters[i].Offset - follower.Committed ?? 0)).Sum();
+            if (hasEnded)
+            {
+                // A master sends its replicas a PING now and then.
+                if (lag > masters.Length * RespChannel.Encode(["PING"]).Length)
+                    options.Log.Say($"warning: the source still changes, by writers or by expiry: {lag} bytes of commands stay behind");
+                return;
+            }
+
+            _followers.ForEach(follower => follower.Acknowledge());
+            bool isCopied = _followers.TrueForAll(follower => follower.Committed is not null);
+            bool isInStep = _followers.Zip(earlier).All(pair => pair.First.Committed >= pair.Second.Offset), wasInStep = _isInStep;
+            (_isInStep, _copies, earlier) = (wasInStep || isInStep, isInStep ? 0 : _copies, masters);
+            if (isInStep && !wasInStep && !ends)
+                options.Log.Say("in step with the source. Clients can switch: stop its writers, then press Ctrl-C here to finish");
+            options.Log.Show(isCopied ? $"lag: {lag} bytes" : $"copying: {_followers.Sum(follower => follower.ReceivedBytes) >> 20} MiB");
+            for (int i = 0; ends && isCopied && i < masters.Length; i++) _followers[i].EndAt(masters[i].Offset);
+        }
+    }
+}

@@ -1,0 +1,162 @@
+namespace Cluster.Node.CommandLine.Move;
+
+/// <summary>An import of commands that has begun and not finished. Shard 0 stores it as JSON (docs/formats/import.md).</summary>
+/// <param name="Source">A path or HOST:PORT; null if there is no such import.</param>
+/// <param name="Owned">A bit for each database that mirrors the source, and bit 16 for the functions.</param>
+internal readonly record struct MoveRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing);
+
+/// <summary>
+/// The right to import, which one process has at a time (docs/design/import.md).
+/// Invariant: commands run, and keys are held or cleared, only in databases that the stored record owns.
+/// </summary>
+internal sealed class ImportClaim : IDisposable
+{
+    public const int Functions = Databases.Count;
+
+    public const int FirstLane = ImportCommands.FirstLane;
+
+    private readonly BatchWriter<MoveRecord> _record;
+    private readonly ImportOptions _options;
+    private readonly Lock _lock = new();
+    private volatile int _owned;
+
+    /// <param name="mayContinue">Asked about an unfinished import, before that is fenced.</param>
+    public ImportClaim(TargetCluster cluster, ImportOptions options, Func<MoveRecord, bool> mayContinue)
+    {
+        (Cluster, _options) = (cluster, options);
+        using var link = new TargetLink(cluster);
+        var state = link.Call("IMPORT.STATE", "", 0); // The empty name has hash slot 0.
+        Check(BatchWriter<MoveRecord>.NoteIn(state));
+        Tags = new byte[state[0].Number][];
+        for (int number = 0; Array.IndexOf(Tags, null) >= 0; number++)
+        {
+            byte[] tag = RespChannel.BytesOf($"{{{number}}}");
+            Tags[Databases.ShardOf(0, tag, Tags.Length)] ??= tag;
+        }
+
+        foreach (byte[] tag in Tags) link.Call("IMPORT.CLAIM", tag, Token);
+        _record = new BatchWriter<MoveRecord>(cluster, Tags[0], Token, cell: 0);
+        Check(Record);
+        _owned = Record.Owned;
+
+        void Check(MoveRecord record)
+        {
+            if (record.Source is null || mayContinue(record)) return;
+            throw new NodeRefusedException($"the import of {record.Source}{(record.Map == "" ? "" : $" with --db {record.Map}")} is "
+                + "unfinished: run it again, or end it where it is with `cluster import --finish`");
+        }
+    }
+
+    public TargetCluster Cluster { get; }
+
+    public string Token { get; } = Guid.NewGuid().ToString("N");
+
+    /// <summary>For each shard, a hash tag that leads to it.</summary>
+    public byte[][] Tags { get; }
+
+    public MoveRecord Record => _record.Note;
+
+    public IEnumerable<int> OwnedDatabases => Enumerable.Range(0, Databases.Count).Where(Owns);
+
+    public bool Owns(int database) => (_owned & (1 << database)) != 0;
+
+    /// <summary>Voids all positions, and then empties what the import owns.</summary>
+    /// <param name="databases">Those that the source is known to use.</param>
+    public void BeginCopy(string source, string layout, IEnumerable<int> databases)
+    {
+        int owned = _owned;
+        foreach (int database in databases) owned |= BitOfFree(database);
+        Store(new MoveRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false));
+        Clear(Enumerable.Range(0, Functions + 1).Where(Owns));
+    }
+
+    /// <summary>Stores the name of a new copy in every shard. It stays there until the shard evicts a key.</summary>
+    public Guid Seal()
+    {
+        var copy = Guid.NewGuid();
+        using var lane = new Lane(this, ImportCommands.SealCell);
+        lane.Save(new SourcePosition { Copy = copy });
+        return copy;
+    }
+
+    public bool IsSealed(Guid copy)
+    {
+        using var lane = new Lane(this, ImportCommands.SealCell);
+        return Array.TrueForAll(lane.Shards, shard => shard.Note.Copy == copy);
+    }
+
+    public void RequireSealed(Guid copy)
+    {
+        if (IsSealed(copy)) return;
+        throw new MoveException("the import has ended, but keys were evicted or replaced meanwhile: "
+            + "set maxmemory-policy to noeviction, and import again with --flush") { IsFinal = true };
+    }
+
+    /// <summary>Must precede the first change of a database. Any thread.</summary>
+    public void Own(int database)
+    {
+        if (Owns(database)) return;
+        lock (_lock)
+        {
+            if (Owns(database)) return;
+            int bit = BitOfFree(database);
+            if (_options.Flushes) Clear([database]);
+            Store(Record with { Owned = _owned | bit });
+        }
+    }
+
+    /// <summary>Once a key may have expired, no command of the source may follow. So that is stored first.</summary>
+    public void Finish()
+    {
+        Store(Record with { IsFinishing = true });
+        using var lane = new Lane(this, FirstLane - 1);
+        foreach (int database in OwnedDatabases) lane.Release(database);
+        var ended = Record;
+        Store(default);
+        if (ended.Source is not null) RequireSealed(ended.Copy);
+    }
+
+    /// <summary>For a FUNCTION command that may be repeated. It cannot be a step, so the token is checked first.</summary>
+    /// <returns>False if the cluster answers with the harmless error.</returns>
+    public bool TryChangeFunctions(string? harmless, params ReadOnlySpan<object> command)
+    {
+        lock (_lock) Store(Record);
+        using var link = new TargetLink(Cluster);
+        var reply = link.Try(["FUNCTION", .. command]);
+        return !reply.IsError || (harmless is not null && reply.Text.Contains(harmless, StringComparison.Ordinal)
+            && reply.Text.StartsWith("ERR Library", StringComparison.Ordinal)
+            ? false
+            : throw new MoveException($"the cluster refuses a library of functions: {reply.Text.TrimEnd('.')}"));
+    }
+
+    public void Dispose() => _record.Dispose();
+
+    private int BitOfFree(int database)
+    {
+        using var reader = new ClusterReader(Cluster);
+        if (Owns(database) || _options.Flushes || (database == Functions ? reader.Libraries().Count == 0 : !reader.Scan(database).Any()))
+            return 1 << database;
+        throw new NodeRefusedException(database == Functions
+            ? "both sides have functions, and the source's commands could change the cluster's. --flush deletes those first"
+            : $"database {database} of the cluster has keys, but the source's commands need it to themselves. "
+                + "--db FROM:TO chooses another, and --flush deletes all its keys first");
+    }
+
+    private void Clear(IEnumerable<int> databases)
+    {
+        using var lane = new Lane(this, FirstLane - 1);
+        foreach (int database in databases)
+        {
+            if (database == Functions) TryChangeFunctions(harmless: null, "FLUSH");
+            else lane.Clear(database);
+        }
+    }
+
+    private void Store(MoveRecord record)
+    {
+        _record.Note = record;
+        _record.Cut();
+        _record.Wait();
+        _owned = record.Owned;
+    }
+}

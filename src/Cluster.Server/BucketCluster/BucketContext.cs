@@ -1,0 +1,15 @@
+using Cluster.Actors.PageLogs;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>What the parts of one bucket on this node share.</summary>
+/// <param name="Timeout">How long a request waits for its turn, and a commit for progress.</param>
+internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, TimeSpan Timeout, ILogger Logger, CancellationToken Stop)
+{
+    /// <summary>Transactions below this size are not replaced by a snapshot.</summary>
+    public long SnapshotAfterBytes { get; init; } = 16 << 20;
+
+    /// <summary>Whether every node reads the second version of index keys.</summary>
+    public Func<bool> AllowsExactKeys { get; init; } = () => true;
+}

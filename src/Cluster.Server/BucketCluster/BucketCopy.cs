@@ -1,0 +1,131 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.PageLogs;
+using Cluster.Storage;
+using Cluster.Storage.Files;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>
+/// This node's file of a bucket. It has only transactions that the page log has committed, so it can be discarded at any time.
+/// The methods block and take one caller at a time. <see cref="At"/> is thread-safe.
+/// </summary>
+internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<ReplicationBatch>> commit) : IDisposable
+{
+    private const int AttemptsMax = 3;
+
+    private volatile Opened? _opened;
+
+    public bool IsOpen => _opened is not null;
+
+    public long Sequence => _opened?.Bucket.Sequence ?? 0;
+
+    /// <summary>Whether the folder holds only what is left of a deleted bucket.</summary>
+    public static bool IsObsolete(string folder, PageLogHead head) =>
+        Directory.Exists(folder) && !(BucketLog.Exists(head) && File.Exists(PathOf(folder, head.ClearedIn)));
+
+    public static bool IsDamage(Exception e) => e is BucketException { Error: BucketError.Corrupt or BucketError.Failed }
+        or StorageFailedException { Failure: StorageFailure.Io };
+
+    /// <summary>The bucket, if it has everything up to that head.</summary>
+    public Bucket? At(PageLogHead head, bool local) =>
+        _opened is { } open && (local || open.IsChecked)
+        && (open.ClearedIn, open.Bucket.Sequence).CompareTo((head.ClearedIn, head.Position)) >= 0
+            ? open.Bucket
+            : null;
+
+    /// <param name="local">Read this node's replica of the shard, which may be behind the copy.</param>
+    public Bucket CatchUp(bool local)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return Follow(local ? context.Log.Local : context.Log, local);
+            }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.NotFound && attempt < AttemptsMax)
+            {
+                context.Logger.LogDebug("The log was trimmed during the read: {Problem}", e.Message);
+            }
+            catch (Exception e) when ((e is BucketException { Error: not BucketError.Busy } || IsDamage(e)) && attempt < AttemptsMax)
+            {
+                Rebuild(e);
+            }
+        }
+    }
+
+    public void Rebuild(Exception cause)
+    {
+        context.Logger.LogWarning("Rebuilding the copy from the shard: {Problem}", cause.Message);
+        Discard();
+    }
+
+    public void Discard()
+    {
+        Dispose();
+        if (Directory.Exists(context.Folder)) Directory.Delete(context.Folder, recursive: true);
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            Interlocked.Exchange(ref _opened, null)?.Bucket.Dispose();
+        }
+        catch (Exception e) when (e is StorageException or BucketException)
+        {
+            context.Logger.LogWarning("The copy was closed without a checkpoint: {Problem}", e.Message);
+        }
+    }
+
+    private Bucket Follow(PageLog log, bool local)
+    {
+        var head = log.ReadHeadAsync(context.Stop).Await();
+        if (local && _opened is { } newer && newer.ClearedIn > head.ClearedIn) return newer.Bucket;
+        var open = _opened?.ClearedIn == head.ClearedIn ? _opened : Open(head.ClearedIn);
+        var bucket = open.Bucket;
+        if (!local && bucket.Sequence > head.Position) throw new BucketException(BucketError.Corrupt, "it is ahead of the log");
+        // After an unsafe recovery the file may be from another history. Applying the last transaction again detects that.
+        long after = local || open.IsChecked ? bucket.Sequence : Math.Min(bucket.Sequence, Math.Max(0, head.Position - 1));
+        if (after < head.Position)
+        {
+            foreach (var entry in EntriesAfter(log, after))
+                foreach (byte[] batch in BucketLog.Read(log, entry, context.Stop)) bucket.ApplyReplicationBatch(batch);
+        }
+
+        if (bucket.Sequence < head.Position) throw Trimmed();
+        if (!local) _opened = open with { IsChecked = true };
+        return bucket;
+    }
+
+    private IEnumerable<PageLogEntry> EntriesAfter(PageLog log, long after)
+    {
+        var entries = log.ListAsync(BucketLog.TransactionLevel, after, context.Stop).Await();
+        if (entries is [var first, ..] && first.First == after + 1) return entries;
+        if (log.ListAsync(BucketLog.SnapshotLevel, after, context.Stop).Await() is not [.., var snapshot]) throw Trimmed();
+        return [snapshot, .. entries.Where(entry => entry.Last > snapshot.Last)];
+    }
+
+    private PageLogException Trimmed() => new(PageLogProblem.NotFound, $"{context.Log.Name} was trimmed or deleted during the read");
+
+    /// <summary>The file's name distinguishes a bucket from a deleted one of the same name.</summary>
+    private static string PathOf(string folder, long clearedIn) => Path.Combine(folder, $"{clearedIn}.bucket");
+
+    private Opened Open(long clearedIn)
+    {
+        string path = PathOf(context.Folder, clearedIn);
+        if (IsOpen || !File.Exists(path)) Discard();
+        new PosixFileLayer().CreateFolder(context.Folder);
+        var options = new BucketOptions
+        {
+            Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
+            NewIndexes = () => context.AllowsExactKeys() ? KeyVersion.Second : KeyVersion.First,
+            // The most copies that may be open then take a sixteenth of the memory.
+            CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 4096, 1 << 20, 8 << 20),
+        };
+        return _opened = new Opened(Bucket.Open(path, options), clearedIn, IsChecked: false);
+    }
+
+    private sealed record Opened(Bucket Bucket, long ClearedIn, bool IsChecked);
+}

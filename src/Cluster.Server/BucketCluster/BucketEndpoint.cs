@@ -1,0 +1,203 @@
+using System.Buffers;
+using System.Diagnostics;
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Cluster.Storage;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using MongoDB.Bson;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>Serves one request below /api/buckets (docs/buckets/cluster.md).</summary>
+internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<ClusterBuckets> buckets, HttpContext context)
+{
+    public const string Path = "/api/buckets";
+
+    private const int SmallBodyBytes = 64 << 10;
+
+    private static readonly TimeSpan ChangePoll = TimeSpan.FromMilliseconds(20);
+
+    private ClusterBuckets Buckets =>
+        resp.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
+
+    private CancellationToken Aborted => context.RequestAborted;
+
+    /// <summary>
+    /// What follows /api/buckets, for routing. The decoded path has lost the id "..", and cannot distinguish an escaped slash from an
+    /// escaped percent sign. A target that names a host loses it here.
+    /// </summary>
+    public static IEnumerable<string> EscapedSegments(HttpContext context)
+    {
+        var request = context.Features.GetRequiredFeature<IHttpRequestFeature>();
+        if (request.RawTarget is not ['/', ..]) request.RawTarget = context.Request.Path + context.Request.QueryString;
+        return request.RawTarget.Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries).Skip(2)
+            .Select(segment => Uri.EscapeDataString(Uri.UnescapeDataString(segment)));
+    }
+
+    /// <param name="command">Null for a path or method that no route has.</param>
+    public async Task HandleAsync(string? command)
+    {
+        context.Response.ContentType = HttpExchange.JsonType;
+        BucketRequest? request = null;
+        try
+        {
+            await RunAsync(request = new BucketRequest(context, command)).ConfigureAwait(false);
+            Count(request, context.Response.StatusCode);
+        }
+        catch (Exception e) when (Classify(e) is var (status, code))
+        {
+            Count(request, Aborted.IsCancellationRequested ? Status499ClientClosedRequest : status);
+            if (context.Response.HasStarted || Aborted.IsCancellationRequested)
+            {
+                context.Abort(); // The client must not take a part of the result for all of it.
+                return;
+            }
+
+            (context.Response.StatusCode, context.Response.ContentType) = (status, HttpExchange.JsonType);
+            string message = e switch
+            {
+                OperationCanceledException => "the shard did not reply within cluster.write-timeout, or the node is stopping",
+                ObjectDisposedException => "this node has closed its copy of the bucket; repeat the request",
+                _ => e.Message,
+            };
+            var reply = new BsonDocument { ["error"] = message, ["code"] = code };
+            if (e is BucketException { DocumentIndex: { } index }) reply["documentIndex"] = index;
+            await ReplyAsync(reply).ConfigureAwait(false);
+        }
+    }
+
+    private static (int Status, string Code)? Classify(Exception e) => e switch
+    {
+        BadHttpRequestException bad =>
+            (bad.StatusCode, bad.StatusCode == Status404NotFound ? "NotFound" : nameof(BucketError.InvalidInput)),
+        BucketException { Error: var error } => (error switch
+        {
+            BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
+            BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
+            BucketError.ChangeGap => Status410Gone,
+            _ => Status503ServiceUnavailable,
+        }, error.ToString()),
+        UnknownOutcomeException => (Status504GatewayTimeout, "UnknownOutcome"),
+        IOException or StorageException or UnauthorizedAccessException or OperationCanceledException or ObjectDisposedException =>
+            (Status503ServiceUnavailable, "Unavailable"),
+        _ => null,
+    };
+
+    private static BadHttpRequestException NoBucket(string name) => new($"the cluster has no bucket {name}", Status404NotFound);
+
+    private void Count(BucketRequest? request, int status)
+    {
+        if (resp.Backend is not null && !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader))
+            Buckets.Metrics.Count(request?.Command ?? "unknown", status);
+    }
+
+    private async Task RunAsync(BucketRequest request)
+    {
+        if (context.Request.Headers[BucketPeers.TargetHeader] is [var target] && target != resp.NodeId.ToString())
+            throw new BadHttpRequestException($"this is not node {target}", Status421MisdirectedRequest);
+        var body = await Buckets.Bodies.ReadAsync(context).ConfigureAwait(false);
+        if (request.Command == BucketRequest.List)
+            await ListAsync(Caller.Of(context)).ConfigureAwait(false);
+        else if (BucketCommands.Reads.Contains(request.Command))
+            await ReadAsync(request, await ParseAsync(request, body).ConfigureAwait(false)).ConfigureAwait(false);
+        else
+            await WriteAsync(request, body).ConfigureAwait(false);
+    }
+
+    private async Task ListAsync(Caller caller)
+    {
+        var all = await Buckets.ListAsync().ConfigureAwait(false);
+        var shown = all.Where(bucket => caller.Has(Right.View) || caller.Has(Right.ReadBucket, bucket));
+        await ReplyAsync(new BsonDocument("buckets", new BsonArray(shown))).ConfigureAwait(false);
+    }
+
+    private Task<BucketCommand> ParseAsync(BucketRequest request, ReadOnlyMemory<byte> body) =>
+        body.Length <= SmallBodyBytes ? Task.FromResult(request.Parse(body)) : Buckets.RunBlockingAsync(() => request.Parse(body), Aborted);
+
+    private async Task WriteAsync(BucketRequest request, ReadOnlyMemory<byte> body)
+    {
+        var (name, shard, isDrop) = (request.Bucket, Buckets.ShardOf(request.Bucket), request.Command == BucketRequest.Drop);
+        if (isDrop && (!body.IsEmpty || context.Request.Query.Count > 0))
+            throw new BadHttpRequestException($"this would delete the whole bucket; to delete documents, POST to {Path}/{name}/delete");
+        // This read also waits for an election, so the write is not forwarded to a leader that is gone.
+        var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
+        if (isDrop ? head.Position == 0 : !BucketLog.Exists(head) && !BucketCommands.MayCreate(request.Command)) throw NoBucket(name);
+        if (await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
+        var command = isDrop ? null : await ParseAsync(request, body).ConfigureAwait(false);
+        if (head.Position == 0) await Buckets.RegisterAsync(name).ConfigureAwait(false);
+        byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
+        await Buckets.UseAsync(name, async bucket =>
+        {
+            var change = command is null ? bucket.DeleteAsync() : bucket.WriteAsync(head, copy => reply = command(copy, Aborted).Single());
+            await change.ConfigureAwait(false);
+            Buckets.Peers.WakeReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
+        }).ConfigureAwait(false);
+        await SendAsync([reply], isAll: true).ConfigureAwait(false);
+    }
+
+    private async Task ReadAsync(BucketRequest request, BucketCommand command)
+    {
+        if (request.IsList) context.Response.ContentType = "application/x-ndjson";
+        long start = Stopwatch.GetTimestamp();
+        long? clearedIn = null;
+        do
+        {
+            var head = await Buckets.ReadHeadAsync(request.Bucket, request.IsLocal).ConfigureAwait(false);
+            if (!BucketLog.Exists(head))
+            {
+                if (!request.IsLocal) await Buckets.DiscardDeletedAsync(request.Bucket, head).ConfigureAwait(false);
+                throw NoBucket(request.Bucket);
+            }
+
+            if ((clearedIn ??= head.ClearedIn) != head.ClearedIn)
+                throw new BucketException(BucketError.ChangeGap, "the bucket was deleted and recreated; read the documents again");
+            var reading = Buckets.ReadAsync(request.Bucket, head, request.IsLocal, bucket => StreamAsync(request, bucket, command),
+                mayRepeat: () => !context.Response.HasStarted && request.Command != "verify");
+            if (await reading.ConfigureAwait(false)) return;
+            if (request.IsOneDocument) throw new BadHttpRequestException("no document has that _id", Status404NotFound);
+            while (MayWait() && (await Buckets.ReadHeadAsync(request.Bucket, local: true).ConfigureAwait(false)).Revision <= head.Revision)
+                await Task.Delay(ChangePoll, Aborted).ConfigureAwait(false);
+        }
+        while (MayWait());
+
+        bool MayWait() => Stopwatch.GetElapsedTime(start) < request.Wait && health.NotReadyBecause != "stopping";
+    }
+
+    /// <summary>Returns whether there was any result.</summary>
+    private async Task<bool> StreamAsync(BucketRequest request, Bucket bucket, BucketCommand command)
+    {
+        using var results = Results().GetEnumerator();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            var some = await Buckets.RunBlockingAsync(() => Bucket.ReadSome(results), Aborted).ConfigureAwait(false);
+            if (some.Count == 0) return !isFirst;
+            bool isLast = some.Sum(document => document.Length) < Bucket.BytesPerAsyncRead;
+            await SendAsync(some, isAll: isFirst && isLast, request.Form).ConfigureAwait(false);
+            if (isLast) return true;
+        }
+
+        IEnumerable<byte[]> Results()
+        {
+            foreach (byte[] result in command(bucket, Aborted))
+            {
+                yield return request.Command != "status"
+                    ? result
+                    : RawBson.Encode(RawBson.Decode(result).Add("shard", Buckets.ShardOf(request.Bucket).Shard));
+            }
+        }
+    }
+
+    private Task ReplyAsync(BsonDocument reply) => SendAsync([RawBson.Encode(reply)], isAll: true);
+
+    private async Task SendAsync(List<byte[]> documents, bool isAll, JsonForm form = default)
+    {
+        var lines = new ArrayBufferWriter<byte>();
+        JsonText.WriteLines(lines, documents, form);
+        if (isAll) context.Response.ContentLength = lines.WrittenCount;
+        await context.Response.Body.WriteAsync(lines.WrittenMemory, Aborted).ConfigureAwait(false);
+    }
+}

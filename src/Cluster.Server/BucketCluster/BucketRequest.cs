@@ -1,0 +1,104 @@
+using System.Text;
+using Cluster.Buckets;
+using Cluster.Node.Http;
+using Cluster.Node.PageLogs;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using MongoDB.Bson;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>The command of a route below /api/buckets, and its arguments.</summary>
+internal sealed class BucketRequest
+{
+    public const string List = "list";
+    public const string Drop = "drop";
+
+    private const int WaitSecondsMax = 30;
+
+    private static readonly string[] Conditions = ["If-Match", "If-None-Match", "If-Unmodified-Since"];
+
+    private readonly HttpContext _context;
+    private readonly string _id;
+
+    public BucketRequest(HttpContext context, string? command)
+    {
+        (_context, Bucket, _id) = (context, context.RouteValue("bucket"), Uri.UnescapeDataString(context.RouteValue("id")));
+        if (Bucket.Length > 0 && !PageLogName.IsValid(Bucket))
+            throw new BadHttpRequestException($"expected a bucket name of {PageLogName.Rule}");
+        if (context.Response.Headers.Allow is [var allowed])
+            throw new BadHttpRequestException($"expected {allowed}", StatusCodes.Status405MethodNotAllowed);
+        Command = command ?? throw new BadHttpRequestException(
+            "no such route; after the bucket's name, expected documents, "
+            + string.Join(", ", [.. BucketCommands.Reads, .. BucketCommands.Writes]),
+            StatusCodes.Status404NotFound);
+
+        if (context.Request.Method is not ("GET" or "HEAD") && Array.Find(Conditions, context.Request.Headers.ContainsKey) is { } header)
+            throw new BadHttpRequestException($"{header} is not supported; use an insert, or an update with a filter and \"expect\"");
+
+        // Clients and proxies shorten NAME/documents/.. to NAME/.
+        if (Command == Drop && RawTarget(context).Split('?')[0] != $"{BucketEndpoint.Path}/{Bucket}")
+            throw new BadHttpRequestException($"to delete the whole bucket, use exactly the path {BucketEndpoint.Path}/{Bucket}");
+    }
+
+    public string Bucket { get; }
+
+    public string Command { get; }
+
+    public bool IsOneDocument => _id.Length > 0;
+
+    public bool IsList => Command is "find" or "changes" && !IsOneDocument;
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public bool IsLocal { get; private set; }
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public TimeSpan Wait { get; private set; }
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public JsonForm Form { get; private set; }
+
+    public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+
+    public BucketCommand Parse(ReadOnlyMemory<byte> body)
+    {
+        BsonDocument arguments = (IsOneDocument, Command) switch
+        {
+            (_, "insert") when _context.Request.Path.Value!.EndsWith("/documents", StringComparison.Ordinal) =>
+                new("documents", JsonInput.ParseMany(body)),
+            (true, "replace") => new() { ["id"] = IdOf(_id), ["document"] = JsonInput.Parse(body), ["upsert"] = true },
+            (true, "delete") when body.Span.Trim("{} \r\n"u8).Length > 0 =>
+                throw new BadHttpRequestException("this route takes no body; for a condition, POST a filter to the bucket's delete"),
+            (true, _) => new("filter", BucketQuery.ById(IdOf(_id)).Filter),
+            _ => body.IsEmpty ? [] : JsonInput.AsDocument(JsonInput.Parse(body), "the body"),
+        };
+        foreach (var (name, values) in _context.Request.Query)
+        {
+            if (arguments.Contains(name) || values is not [{ } text]) throw new BadHttpRequestException($"\"{name}\" is given twice");
+            arguments[name] = text is "true" or "false" or ['{' or '[' or '"', ..] || IsInteger(text) ? Json(text) : text;
+        }
+
+        var options = new BucketArguments(arguments);
+        if (BucketCommands.Reads.Contains(Command))
+        {
+            (IsLocal, Form) = (options.Flag("local"), options.Flag("exact") ? JsonForm.Exact : JsonForm.Relaxed);
+            arguments.Remove("exact");
+            arguments.Remove("local");
+        }
+
+        if (Command == "changes")
+        {
+            Wait = TimeSpan.FromSeconds(Math.Min(options.Number("wait") ?? 0, WaitSecondsMax));
+            arguments.Remove("wait");
+        }
+
+        return BucketCommands.Parse(Command, arguments);
+    }
+
+    private static BsonValue IdOf(string text) =>
+        ObjectId.TryParse(text, out var id) ? id : text is ['{' or '"', ..] || IsInteger(text) ? Json(text) : text;
+
+    private static bool IsInteger(string text) => long.TryParse(text, out long number) && text == $"{number}";
+
+    private static BsonValue Json(string text) => JsonInput.Parse(Encoding.UTF8.GetBytes(text));
+}

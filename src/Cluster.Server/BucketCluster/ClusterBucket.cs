@@ -1,0 +1,185 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Node.PageLogs;
+using Cluster.Storage;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>
+/// One bucket of the cluster on this node (docs/design/buckets.md). Thread-safe. Callers pass a head that they have just read.
+/// Invariants:
+///   I1 a transaction reaches the copy only after a quorum has it;
+///   I2 a write runs on a copy that has the whole log, under a lease that had not ended when the request arrived;
+///   I3 a request that meets damage runs again on a rebuilt copy, unless a part of its result has left this node.
+/// </summary>
+internal sealed class ClusterBucket : IAsyncDisposable
+{
+    private readonly BucketContext _context;
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly BucketCopy _copy;
+    private readonly RepeatedStep _following;
+    private volatile BucketLease? _lease;
+    private bool _hasAppended;
+
+    public ClusterBucket(BucketContext context) =>
+        (_context, _copy, _following) = (context, new BucketCopy(context, Append), new RepeatedStep("catching up", context.Logger));
+
+    public bool IsOpen => _copy.IsOpen;
+
+    public string? Problem => IsOpen ? _following.Problem ?? _lease?.Problem : null;
+
+    /// <summary>Closing it now would wait for work, or abandon a snapshot.</summary>
+    public bool IsBusy => _turn.CurrentCount == 0 || _lease?.IsCompacting == true;
+
+    /// <summary>The last one that <see cref="TendAsync"/> has seen.</summary>
+    public PageLogHead Head { get; private set; } = PageLogHead.Empty;
+
+    public long CopySequence => _copy.Sequence;
+
+    /// <summary>When a write should wake the other replicas again, as a tick count.</summary>
+    public long NextWake { get; set; }
+
+    /// <summary>The bucket has everything up to the head. It stays open during the read, unless it is deleted or damaged.</summary>
+    /// <param name="mayRepeat">Whether the read can begin again after it has met damage. By default it can.</param>
+    public async Task<T> ReadAsync<T>(PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null)
+    {
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            var bucket = _copy.At(head, local);
+            if (bucket is null) await InTurnAsync(() => bucket = _copy.At(head, local) ?? _copy.CatchUp(local)).ConfigureAwait(false);
+            try
+            {
+                return bucket!.Sequence > 0
+                    ? await read(bucket).ConfigureAwait(false)
+                    : throw new PageLogException(PageLogProblem.NotFound, $"{_context.Log.Name} was deleted during the read");
+            }
+            catch (Exception e) when (BucketCopy.IsDamage(e))
+            {
+                await InTurnAsync(() =>
+                {
+                    if (_copy.At(head, local) == bucket) Rebuild(e); // Another reader may have been first.
+                }).ConfigureAwait(false);
+                if (!isFirst || mayRepeat?.Invoke() == false) throw;
+            }
+        }
+    }
+
+    /// <param name="write">Commits at most one transaction.</param>
+    public Task WriteAsync(PageLogHead head, Action<Bucket> write) => ChangeAsync(() =>
+    {
+        if (_lease?.Damage is { } damage) Rebuild(damage);
+        if (_lease?.HasEnded(head) != false) Acquire();
+        if (BucketLog.IsBeingDeleted(_lease!.Head)) _lease.Delete();
+        var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
+        if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
+        write(bucket);
+        _lease.CompactIfDue(bucket);
+    });
+
+    /// <summary>Takes a new lease, because each deletion needs a generation of its own.</summary>
+    public Task DeleteAsync() => ChangeAsync(() =>
+    {
+        Acquire();
+        _hasAppended = true;
+        _lease!.Delete();
+        EndLease();
+        _copy.Discard();
+    });
+
+    /// <summary>Applies new transactions of this node's replica to an open copy, or discards a deleted one. Skips a busy bucket.</summary>
+    public async Task TendAsync(PageLogHead local)
+    {
+        Head = local;
+        bool isCurrent = _copy.At(local, local: true) is not null && _lease?.HasEnded(local) != true && _following.Problem is null
+            && _lease?.Damage is null;
+        if (isCurrent || !await _turn.WaitAsync(0).ConfigureAwait(false)) return;
+        await RunAndReleaseAsync(() => _following.TryRun(() => Tend(local), _context.Stop)).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads the head itself, in its turn, because this node may just have recreated the bucket.</summary>
+    public Task DiscardIfObsoleteAsync() => InTurnAsync(() =>
+    {
+        if (!BucketCopy.IsObsolete(_context.Folder, _context.Log.ReadHeadAsync(_context.Stop).Await())) return;
+        EndLease();
+        _copy.Discard();
+    });
+
+    public async ValueTask DisposeAsync()
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        await RunAndReleaseAsync(Close).ConfigureAwait(false);
+    }
+
+    private void Tend(PageLogHead local)
+    {
+        if (_lease?.Damage is { } damage) Rebuild(damage);
+        if (_lease?.HasEnded(local) == true) EndLease();
+        if (!IsOpen || _lease is not null || _copy.At(local, local: true) is not null) return;
+        if (BucketLog.Exists(local)) _copy.CatchUp(local: true);
+        else _copy.Discard();
+    }
+
+    private Task ChangeAsync(Action change) => InTurnAsync(() =>
+    {
+        _hasAppended = false;
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                change();
+                return;
+            }
+            catch (Exception e) when (_hasAppended)
+            {
+                EndLease();
+                throw new UnknownOutcomeException(e);
+            }
+            catch (Exception e) when (BucketCopy.IsDamage(e))
+            {
+                Rebuild(e);
+                if (!isFirst) throw;
+            }
+        }
+    });
+
+    private void Append(IEnumerable<ReplicationBatch> batches) => _lease!.Commit(batches, sending: () => _hasAppended = true); // I1
+
+    private void Acquire()
+    {
+        EndLease();
+        _lease = new BucketLease(_context);
+    }
+
+    private void EndLease() => Interlocked.Exchange(ref _lease, null)?.Dispose();
+
+    private void Rebuild(Exception cause)
+    {
+        EndLease();
+        _copy.Rebuild(cause);
+    }
+
+    private void Close()
+    {
+        EndLease();
+        _copy.Dispose();
+    }
+
+    private async Task InTurnAsync(Action work)
+    {
+        if (!await _turn.WaitAsync(_context.Timeout, _context.Stop).ConfigureAwait(false))
+            throw new PageLogException(PageLogProblem.Unavailable, "the bucket is busy with other writes or is catching up");
+        await RunAndReleaseAsync(work).ConfigureAwait(false);
+    }
+
+    private Task RunAndReleaseAsync(Action work) => WorkerPool.Shared.RunAsync(() =>
+    {
+        try
+        {
+            work();
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    });
+}

@@ -1,0 +1,214 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Buckets;
+using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
+using Cluster.Node.Http;
+using Cluster.Node.PageLogs;
+using Cluster.Node.Resp;
+using Cluster.Storage;
+using Microsoft.Extensions.Logging;
+using MongoDB.Bson;
+
+namespace Cluster.Node.BucketCluster;
+
+/// <summary>The buckets of this node. A node that has no copy of any creates this object on the first request for one.</summary>
+internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
+{
+    /// <summary>A bucket with every name that was ever used. A name is added before its first transaction.</summary>
+    private const string Names = ".names";
+    private const int HeadsPerRound = 64;
+    private const int OpenMin = 8;
+    private static int OpenMax => MemoryBudget.Scale(256);
+
+    /// <summary>A copy has two open files. Most descriptors must remain for clients and shards.</summary>
+    private const int DescriptorsPerCopy = 32;
+    private const long CloseAfterMillis = 300_000;
+
+    /// <summary>A writer would have woken this node by then. A quiet bucket is polled less often.</summary>
+    private const long QuietAfterMillis = 2 * BucketPeers.WakeIntervalMillis;
+    private const int TicksPerQuietPoll = 10;
+
+    /// <summary>It delays no reader, because a request brings the copy up to date itself.</summary>
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
+
+    private readonly OpenBuckets _open;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly WorkerPool _readers = new("bucket-reader", Math.Max(32, 2 * Environment.ProcessorCount));
+    private readonly RespServices _resp;
+    private readonly ILoggerFactory _logs;
+    private readonly string _folder;
+    private readonly Task _following;
+
+    public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, ILoggerFactory logs)
+    {
+        (_resp, _logs, _folder) = (resp, logs, FolderOf(settings));
+        _open = new OpenBuckets((int)Math.Clamp(ConnectionCapacity.DescriptorsOfProcess() / DescriptorsPerCopy, OpenMin, OpenMax), Create);
+        Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
+        Metrics = new BucketMetrics(_open);
+        _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
+    }
+
+    public BucketMetrics Metrics { get; }
+
+    public BucketPeers Peers { get; }
+
+    public BodyBudget Bodies { get; } = new(MemoryBudget.OfProcess);
+
+    public IEnumerable<string> Alarms =>
+        from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}";
+
+    private ShardRouter Router => _resp.Backend!.Router;
+
+    public void WriteMetrics(MetricWriter to) => Metrics.Write(to);
+
+    public static string FolderOf(ClusterSettings settings) => Path.Combine(settings.DataDir, "buckets");
+
+    public Task UseAsync(string name, Func<ClusterBucket, Task> use) => _open.UseAsync(name, use, _stop.Token);
+
+    /// <inheritdoc cref="ClusterBucket.ReadAsync"/>
+    public async Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null)
+    {
+        T result = default!;
+        await UseAsync(name, async bucket => result = await bucket.ReadAsync(head, local, read, mayRepeat).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        return result;
+    }
+
+    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[PageLogName.ShardOf(Router, name)];
+
+    public Task<PageLogHead> ReadHeadAsync(string name, bool local = false) =>
+        (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token);
+
+    /// <summary>Removes the copy of a bucket that was deleted while this node did not follow it.</summary>
+    public Task DiscardDeletedAsync(string name, PageLogHead head) =>
+        BucketCopy.IsObsolete(Path.Combine(_folder, name), head)
+            ? UseAsync(name, bucket => bucket.DiscardIfObsoleteAsync())
+            : Task.CompletedTask;
+
+    /// <summary>Runs a read of a file. Slow scans do not take the threads of writes.</summary>
+    public Task<T> RunBlockingAsync<T>(Func<T> read, CancellationToken cancellation) => _readers.RunAsync(read, cancellation);
+
+    public async Task<List<string>> ListAsync()
+    {
+        var head = await ReadHeadAsync(Names).ConfigureAwait(false);
+        if (!BucketLog.Exists(head)) return [];
+        var sorted = new BucketQuery { Sort = RawBson.IdName };
+        var used = await ReadAsync(Names, head, local: false, names => RunBlockingAsync(names.Find(sorted).ToList, _stop.Token))
+            .ConfigureAwait(false);
+        var existing = new List<string>();
+        foreach (string[] names in used.Select(document => document[0].AsString).Chunk(HeadsPerRound))
+        {
+            var heads = await Task.WhenAll(names.Select(name => ReadHeadAsync(name))).ConfigureAwait(false);
+            existing.AddRange(names.Where((_, i) => BucketLog.Exists(heads[i])));
+        }
+
+        return existing;
+    }
+
+    /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
+    public async Task RegisterAsync(string name)
+    {
+        if (_resp.Topology.Level < FeatureLevels.SystemKeys)
+            throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        long start = Environment.TickCount64;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                var head = await ReadHeadAsync(Names).ConfigureAwait(false);
+                await UseAsync(Names, bucket => bucket.WriteAsync(head, names => names.Replace(name, new BsonDocument(), upsert: true)))
+                    .ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (e is UnknownOutcomeException or PageLogException { Problem: PageLogProblem.LeaseLost })
+            {
+                if (Environment.TickCount64 - start > _resp.WriteTimeout.TotalMilliseconds)
+                    throw Unavailable($"the bucket was not created: {e.GetBaseException().Message}");
+                await Task.Delay(Random.Shared.Next(50 * attempt), _stop.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _following.ConfigureAwait(false);
+        await _open.CloseAllAsync().ConfigureAwait(false);
+        Peers.Dispose();
+    }
+
+    private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
+
+    private PageLog LogOf(string name) => new(Router, PageLogName.ShardOf(Router, name), BucketLog.NameOf(name));
+
+    private ClusterBucket Create(string name) => new(new BucketContext(
+        LogOf(name), _resp.NodeId, Path.Combine(_folder, name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+    {
+        AllowsExactKeys = () => _resp.Topology.Level >= FeatureLevels.PeerRequests,
+    });
+
+    private async Task FollowAsync()
+    {
+        var running = new Dictionary<string, Task>();
+        using var timer = new PeriodicTimer(FollowInterval);
+        using var stopping = _stop.Token.Register(timer.Dispose);
+        for (long tick = 0; await timer.WaitForNextTickAsync().ConfigureAwait(false); tick++)
+        {
+            _open.CloseIdle(CloseAfterMillis);
+            foreach (var (name, task) in running)
+                if (task.IsCompleted) running.Remove(name);
+            foreach (var (name, bucket, idle) in _open.All)
+            {
+                if (bucket.IsOpen && !running.ContainsKey(name) && (idle < QuietAfterMillis || tick % TicksPerQuietPoll == 0))
+                    running[name] = TendAsync(name, bucket);
+            }
+        }
+
+        await Task.WhenAll(running.Values).ConfigureAwait(false);
+    }
+
+    /// <summary>Without this, the documents of a deleted bucket would stay on every node that had closed its copy or was down.</summary>
+    private async Task SweepAsync()
+    {
+        var log = _logs.CreateLogger("buckets");
+        while (!_stop.IsCancellationRequested)
+        {
+            var pause = SweepInterval;
+            try
+            {
+                foreach (var copy in Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [])
+                {
+                    if (PageLogName.IsValid(copy.Name))
+                        await DiscardDeletedAsync(copy.Name, await ReadHeadAsync(copy.Name).ConfigureAwait(false)).ConfigureAwait(false);
+                }
+            }
+            catch (Exception e) when (e is PageLogException or OperationCanceledException)
+            {
+                log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
+                pause = _resp.WriteTimeout;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                log.LogWarning("copies of deleted buckets cannot be removed: {Problem}", e.Message);
+            }
+
+            await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task TendAsync(string name, ClusterBucket bucket)
+    {
+        try
+        {
+            await bucket.TendAsync(await ReadHeadAsync(name, local: true).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is PageLogException or OperationCanceledException)
+        {
+            // The shard has its own alarms, and requests for the bucket return this error.
+            _logs.CreateLogger($"bucket/{name}").LogDebug("The head cannot be read: {Problem}", e.Message);
+        }
+    }
+}

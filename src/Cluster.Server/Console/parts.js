@@ -1,0 +1,138 @@
+// What the pages are made of.
+/** @import { Attributes, Content } from './dom.js' */
+/** @import { Query } from './api.js' */
+import { search } from './api.js';
+import { fill, h, svg } from './dom.js';
+
+/** @typedef {(parameters: URLSearchParams, signal: AbortSignal) => Content} Page The signal ends when the visitor leaves. */
+
+/** @param {Content} title @param {Content} aside @param {Content[]} content */
+export const card = (title, aside, ...content) =>
+  h('section', 'card', h('header', '', h('h2', '', title), h('div', 'aside', aside)), ...content);
+
+/** @param {string} title @param {string} text @param {Content} [aside] */
+export const heading = (title, text, aside) => h('div', 'heading', h('div', '', h('h1', '', title), h('p', 'muted', text)), aside);
+
+/** Shows what is between backticks as code. @param {string} text */
+export const prose = text => text.split('`').map((part, index) => index % 2 ? h('code', '', part) : part);
+
+/** @param {string} title @param {string} text */
+export const empty = (title, text) => h('div', 'empty', h('strong', '', title), h('p', '', prose(text)));
+
+/** @param {'good' | 'warn' | 'bad'} tone @param {Content[]} content */
+export const notice = (tone, ...content) => h('p', { class: `notice ${tone}`, role: tone === 'bad' ? 'alert' : 'status' }, ...content);
+
+/** @param {unknown} error */
+export const problem = error => notice('bad', error instanceof Error ? error.message : String(error));
+
+export const waiting = (text = 'Loading…') => h('p', { class: 'empty', role: 'status' }, text);
+
+/** @param {string} text */
+export const badge = (text, tone = '') => h('span', `badge ${tone}`, text);
+
+/** @param {Content} label @param {() => unknown} onclick @param {Attributes} [attributes] */
+export const button = (label, onclick, attributes) => h('button', { type: 'button', onclick, ...attributes }, label);
+
+/** @param {string} page @param {Query} query @param {Content} label */
+export const link = (page, query, label, className = '') => h('a', { href: `#/${page}${search(query)}`, class: className }, label);
+
+/** Puts a page's state into the address, so that it can be shared. @param {string} page @param {Query} query */
+export const remember = (page, query) => history.replaceState(null, '', `#/${page}${search(query)}`);
+
+/** @param {string} label @param {HTMLElement} control */
+export const field = (label, control) => h('label', 'field', h('span', '', label), control);
+
+/** @param {Attributes} attributes */
+export const input = attributes =>
+  h('input', { class: 'mono', autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...attributes });
+
+/** @param {(string | [string, string])[]} options Each is a value, or a value and its label. @param {string | null} [chosen] */
+export const select = (options, chosen) => h('select', '', options.map(option => {
+  const [value, label] = typeof option === 'string' ? [option, option] : option;
+  return h('option', { value, selected: value === chosen }, label);
+}));
+
+/** @param {URLSearchParams} parameters */
+export const databases = parameters => select([...Array(16).keys()].map(String), parameters.get('db'));
+
+/** @param {string} verb @param {() => unknown} submit @param {Content[]} fields */
+export function form(verb, submit, ...fields) {
+  const element = h('form', '', ...fields, h('button', 'primary', verb));
+  element.onsubmit = event => {
+    event.preventDefault();
+    submit();
+  };
+  return element;
+}
+
+/** @param {[string, Content][]} pairs */
+export const facts = pairs => h('dl', 'facts', pairs.map(([name, value]) => h('div', '', h('dt', '', name), h('dd', '', value))));
+
+/** @param {number} share From 0 to 1. */
+export const bar = share =>
+  svg('svg', { class: 'bar', 'aria-hidden': 'true' }, svg('rect', { width: `${Math.min(100, 100 * share || 0)}%`, height: '100%', rx: 2 }));
+
+/** @param {string} label @param {Content[]} content */
+export const scroller = (label, ...content) => h('div', { class: 'scroller', tabindex: 0, role: 'group', 'aria-label': label }, ...content);
+
+/**
+ * @template Row
+ * @param {string} label
+ * @param {Row[]} rows
+ * @param {[title: string, cell: (row: Row) => Content, className?: string][]} columns
+ */
+export const table = (label, rows, columns) => scroller(label, h('table', '',
+  h('thead', '', h('tr', '', columns.map(([title, , className]) => h('th', { scope: 'col', class: className }, h('span', '', title))))),
+  h('tbody', '', rows.map(row => h('tr', '', columns.map(([, cell, className]) => h('td', className, cell(row))))))));
+
+/** A place for the outcome of a request. A newer request cancels the one before it. */
+export class Outlet {
+  #running = new AbortController();
+  element = h('div', { class: 'outlet', tabindex: -1 });
+
+  /** @param {AbortSignal} signal @param {Content} [initial] */
+  constructor(signal, initial) {
+    signal.addEventListener('abort', () => this.#running.abort());
+    fill(this.element, initial);
+  }
+
+  /** @param {Content[]} content */
+  show(...content) {
+    this.#running.abort();
+    if (this.element.contains(document.activeElement)) this.element.focus({ preventScroll: true });
+    fill(this.element, ...content);
+  }
+
+  /** @param {(signal: AbortSignal) => Promise<Content>} produce @param {string} [text] */
+  load(produce, text) {
+    this.show(waiting(text));
+    const { signal } = this.#running = new AbortController();
+    void produce(signal).catch(problem).then(content => signal.aborted || fill(this.element, content));
+    return this.element;
+  }
+}
+
+/**
+ * Shows what an action will do, and runs it once it is confirmed. The dialog then shows the outcome.
+ * @param {{ title: string, preview: Content, verb: string, isDangerous?: boolean, run: () => Promise<Content> }} action
+ */
+export function confirmAction({ title, preview, verb, isDangerous, run }) {
+  const outcome = h('div');
+  const cancel = button('Cancel', () => dialog.close(), { autofocus: true });
+  const confirm = button(verb, async () => {
+    [confirm.disabled, cancel.textContent] = [true, 'Close'];
+    cancel.focus();
+    fill(outcome, waiting('Working…'));
+    try {
+      fill(outcome, notice('good', await run()));
+      confirm.remove();
+    } catch (error) {
+      fill(outcome, problem(error));
+      confirm.disabled = false;
+      if (!dialog.open) document.body.appendChild(dialog).showModal();
+    }
+  }, { class: isDangerous ? 'primary danger' : 'primary' });
+  const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), preview, outcome, h('footer', '', cancel, confirm));
+  dialog.onclose = () => dialog.remove();
+  document.body.appendChild(dialog).showModal();
+}

@@ -1,0 +1,165 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Cluster.Actors;
+using Cluster.Actors.Archive;
+using Cluster.Actors.Dispatch;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+using Cluster.Node.Configuration;
+using Cluster.Storage;
+using VoterConfiguration = Cluster.Actors.Shards.Core.Configuration;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>
+/// The shard state that outlives an ActorSystem: open replicas, queues, published states, the timer and the cold-read threads. Created
+/// once, when the topology is known.
+/// </summary>
+internal sealed class HostedShards : NodeShards
+{
+    /// <summary>The incarnation of every replica in a cluster's first topology.</summary>
+    private const long FirstIncarnation = 1;
+
+    /// <summary>The maximum age of an idle shard's newest record when archiving is on.</summary>
+    private static readonly TimeSpan TimeRecordInterval = TimeSpan.FromSeconds(10);
+
+    private readonly NodeStorage _storage;
+    private readonly ClusterSettings _settings;
+    private readonly ClusterLineage _lineage;
+    private readonly NodeClocks _clocks;
+    private readonly TimeProvider _time;
+    private readonly ShardSettings _shardSettings;
+    private readonly ShardTicker _ticker;
+    private readonly BlockingWorkers _workers;
+    private readonly NodeTransfers _transfers;
+    private readonly ConcurrentDictionary<int, LocalShard> _local = [];
+
+    /// <summary>
+    /// Shards whose replica was removed from this node. Their incarnation is negative, so the missing folder is not data loss.
+    /// </summary>
+    private readonly HashSet<int> _vacated;
+
+    public HostedShards(
+        NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, NodeClocks clocks, TimeProvider time)
+    {
+        _storage = storage;
+        _settings = settings;
+        _lineage = lineage;
+        _clocks = clocks;
+        _time = time;
+        _shardSettings = new ShardSettings
+        {
+            WriteTimeout = settings.WriteTimeout,
+            ElectionTimeout = settings.ElectionTimeout,
+            CommitPolicy = settings.CommitPolicy,
+            Reads = settings.Reads,
+            ClockDriftPercent = settings.ClockDriftPercent,
+            TimeRecordInterval = settings.Archive is null ? TimeSpan.Zero : TimeRecordInterval,
+            SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
+            BalanceLeadersAfter = settings.BalanceLeadersAfter,
+            CommitLagMax = settings.CommitLagMax,
+        };
+        _workers = BlockingWorkers.ForNode(Environment.ProcessorCount, shards);
+        _transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: settings.CopyBytesPerSecond);
+        SlotPolicies.Configured = settings.SlotLimits;
+        Archive = settings.Archive is { } target
+            ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay)
+            : null;
+        Directory = new ShardDirectory(shards);
+        Router = new ShardRouter(shards, _shardSettings, time);
+        Router.Broker.SetDefaultNotifications(settings.Notifications);
+        _ticker = new ShardTicker(new ThreadTimers(time), _shardSettings.TickInterval, storage.Environment.Space);
+        Directory.Shares.LimitChanged += WakeAll;
+        _vacated = [.. storage.State.Shards.Where(shard =>
+            storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
+    }
+
+    /// <summary>The level of the newest topology that this node has adopted. Thread-safe.</summary>
+    public required Func<int> FeatureLevel { get; init; }
+
+    /// <inheritdoc cref="ShardServices.HasSuccessor"/>
+    public Func<bool> HasSuccessor { get; init; } = static () => false;
+
+    public override ShardDirectory Directory { get; }
+
+    public override ShardRouter Router { get; }
+
+    public override ArchiveContext? Archive { get; }
+
+    public override ShardStore? StoreOf(int shard) => _local.TryGetValue(shard, out var local) ? local.HealthyStore : null;
+
+    /// <summary>Replicas of this node whose files are still being read.</summary>
+    public int Opening => _local.Values.Count(static shard => shard.IsOpening);
+
+    public void WakeAll() => _ticker.WakeAll();
+
+    public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers)
+    {
+        var services = new ShardServices
+        {
+            NodeId = _storage.State.NodeId,
+            Settings = _shardSettings,
+            Peers = peers,
+            HasSuccessor = HasSuccessor,
+            Parking = (peers as NodePeers)?.Parking,
+            Router = Router,
+            Directory = Directory,
+            Ticker = _ticker,
+            Workers = _workers,
+            Transfers = _transfers,
+            Hybrid = _clocks.Hybrid,
+            Clocks = _clocks,
+            Time = _time,
+            SlotPolicies = SlotPolicies,
+            AllowsPages = () => FeatureLevel() >= FeatureLevels.Collections,
+            AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
+            AllowsLevel7 = () => FeatureLevel() >= FeatureLevels.PeerRequests,
+            Regions = NodeRegions.Of(topology.Nodes),
+        };
+        return ShardActor.Props(services, LocalShardOf(shard, topology)).WithDispatcher(ShardExecutor.DispatcherId);
+    }
+
+    /// <summary>Flushes and closes the replicas. Call only after the last ActorSystem has ended.</summary>
+    public override void Dispose()
+    {
+        Archive?.FinishAsync().GetAwaiter().GetResult();
+        Task.WaitAll([.. _local.Values.Select(shard => shard.CloseAsync())]);
+        Archive?.DisposeAsync().AsTask().GetAwaiter().GetResult();
+        _ticker.Dispose();
+        _workers.Dispose();
+        _transfers.Dispose();
+    }
+
+    private string FolderOf(int shard) => Path.Combine(_storage.Folder, ShardFolders.NameOf(shard));
+
+    /// <summary>Called by one guardian at a time.</summary>
+    private LocalShard LocalShardOf(int shard, TopologyContent topology)
+    {
+        if (_local.TryGetValue(shard, out var known)) return known;
+        var voters = topology.BirthOf(shard);
+        var local = new LocalShard(new LocalShardOptions
+        {
+            Shard = shard,
+            Folder = FolderOf(shard),
+            ClusterId = _lineage.ClusterId,
+            RecoveryGeneration = _lineage.Generation,
+            Environment = _storage.Environment,
+            StateFile = _storage.State,
+            Initial = new VoterConfiguration(Lsn.None, [.. voters.Select(voter => new Member(voter, FirstIncarnation))], []),
+            InitialIncarnation = voters.Contains(_storage.State.NodeId) ? FirstIncarnation : 0,
+            StartsVacant = _storage.State.Find(shard) is null ? !voters.Contains(_storage.State.NodeId) : _vacated.Contains(shard),
+            IsPlacedElsewhere = topology.Nodes.Any(node => node.Id != _storage.State.NodeId),
+            SegmentBytes = _settings.SegmentBytes,
+            BufferBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 32 / Directory.Shards, 256 << 10, 8 << 20),
+            Fsync = _settings.Fsync,
+            Merge = _settings.Merge,
+            WalKeepBytes = _settings.WalKeepBytes,
+        });
+        _local[shard] = local;
+        return local;
+    }
+}

@@ -1,0 +1,19 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>Where Kestrel gets its connections: from the HTTP port, and from the links to other nodes.</summary>
+internal sealed class HttpTransports(ConnectionGate gate, ILoggerFactory logs) : IConnectionListenerFactory
+{
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        if (endpoint is LinkListener links) return links;
+        var options = new SocketTransportOptions { MaxReadBufferSize = Math.Max(64 << 10, MemoryBudget.Scale(1 << 20)) };
+        var sockets = new SocketTransportFactory(Options.Create(options), logs);
+        return gate.Limit(await sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false));
+    }
+}

@@ -1,0 +1,35 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>TCP keepalive, which ends the connection of a client that has vanished without closing it.</summary>
+internal static class KeepAlive
+{
+    private const int Probes = 3;
+
+    /// <summary>Middleware for the HTTP port.</summary>
+    public static Func<ConnectionDelegate, ConnectionDelegate> After(Func<TimeSpan> silence) => next => connection =>
+    {
+        Enable(connection.Features.Get<IConnectionSocketFeature>()!.Socket, silence());
+        return next(connection);
+    };
+
+    /// <summary>The probes take as long as the silence before them. Zero disables them.</summary>
+    public static void Enable(Socket socket, TimeSpan silence)
+    {
+        if ((int)silence.TotalSeconds is not (> 0 and var seconds)) return;
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, Math.Max(1, seconds / Probes));
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has ended already.
+        }
+    }
+}

@@ -1,0 +1,193 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
+using Cluster.Node.Configuration;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Cluster.Node.Resp.Sentinels;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Endpoint = Cluster.Node.Configuration.Endpoint;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>The ports for clients and operators.</summary>
+internal sealed class Listeners : IAsyncDisposable
+{
+    /// <summary>Several times what an idle connection takes.</summary>
+    private const int MemoryPerClient = 48 << 10;
+
+    private static readonly TimeSpan CloseTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Well within the time that the shipped service files give a stop.</summary>
+    private static readonly TimeSpan ReplyWaitMax = TimeSpan.FromSeconds(30);
+
+    private readonly HttpServer _server;
+    private readonly RespServices _resp;
+    private readonly IDisposable?[] _owned;
+
+    /// <summary>The port for data, and that of the Sentinel if there is one.</summary>
+    private readonly List<ClientPort> _clients;
+
+    private Listeners(HttpServer server, RespServices resp, List<ClientPort> clients, IDisposable?[] owned, int httpPort)
+    {
+        _server = server;
+        _resp = resp;
+        _clients = clients;
+        _owned = owned;
+        HttpPort = httpPort;
+    }
+
+    public int RespPort => _clients[0].Port;
+
+    public int HttpPort { get; }
+
+    /// <exception cref="SettingsException">An address cannot be listened on.</exception>
+    public static async Task<Listeners> StartAsync(
+        ClusterSettings settings, RespServices resp, NodeApi api, PeerClient peers, ILoggerFactory logs,
+        NodeCertificate? certificate = null, NodeMemory? memory = null)
+    {
+        var httpAddress = Resolve("cluster.http.host", settings.Http);
+        ListenOptions? httpOptions = null;
+
+        var httpGate = LimitClients(settings, resp);
+        var sentinel = settings.SentinelPort > 0 ? Sentinel.ServicesBeside(resp, settings.SentinelMasterName) : null;
+        List<ClientPort> clients = [OpenClientPort("cluster.resp", settings.Resp.Port, resp)];
+        var transports = new HttpTransports(httpGate, logs);
+        var keepAlive = KeepAlive.After(() => resp.Guard.Limits.KeepAlive);
+        var kestrel = HttpServer.NewOptions();
+        var tlsServices = settings.EnableSsl ? AddTlsServices(kestrel, logs) : null;
+        kestrel.Listen(httpAddress, listen =>
+        {
+            httpOptions = listen;
+            listen.Use(httpGate.Wrap).Use(keepAlive);
+            if (settings.EnableSsl) OfferTlsForHttp(listen, peers);
+        });
+        kestrel.Listen(new LinkListener(peers.Links));
+
+        HttpServer server;
+        try
+        {
+            if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", settings.SentinelPort, sentinel));
+            server = await HttpServer.StartAsync(kestrel, transports, api.Build(settings), logs).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or SocketException or SettingsException)
+        {
+            tlsServices?.Dispose();
+            foreach (var port in clients) await port.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
+            if (e is SettingsException) throw;
+            throw Occupied(e, "cluster.http", settings.Http);
+        }
+
+        var ticks = ThreadTimers.OfSystem.CreateTimer(
+            _ => Tick(resp, sentinel, memory), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
+        IDisposable?[] owned = [ticks, tlsServices];
+        return new Listeners(server, resp, clients, owned, httpOptions!.IPEndPoint!.Port);
+
+        ClientPort OpenClientPort(string key, int port, RespServices services)
+        {
+            try
+            {
+                var address = Resolve("cluster.resp.host", settings.Resp with { Port = port });
+                return new ClientPort(address, services, settings.RespTls ? () => certificate!.Chain : null, logs.CreateLogger("clients"));
+            }
+            catch (SocketException e)
+            {
+                throw Occupied(e, key, settings.Resp with { Port = port });
+            }
+        }
+    }
+
+    /// <summary>Existing connections stay open.</summary>
+    public void StopAcceptingClients() => _clients.ForEach(port => port.StopAccepting());
+
+    /// <summary>Waits for commands that are slow at their shards. Their clients could not tell the outcome from a reset.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        using var abort = new CancellationTokenSource();
+        var stopped = Task.WhenAll([.. _clients.Select(port => port.StopAsync(abort.Token)), _server.StopAsync(abort.Token)]);
+        var limit = CloseTime + (_resp.WriteTimeout < ReplyWaitMax ? _resp.WriteTimeout : ReplyWaitMax);
+        for (var waited = TimeSpan.Zero; waited <= limit && !stopped.IsCompleted; waited += CloseTime)
+        {
+            // A reply that has just come needs time to leave, and a command that was being parsed is seen only afterwards.
+            bool owed = OwesReplies();
+            await Task.WhenAny(stopped, Task.Delay(CloseTime)).ConfigureAwait(false);
+            if (!owed && !OwesReplies()) break;
+        }
+
+        await abort.CancelAsync().ConfigureAwait(false);
+        await stopped.ConfigureAwait(false);
+        foreach (var owned in _owned) owned?.Dispose();
+    }
+
+    private bool OwesReplies() => _resp.Clients.All.Any(client => client.Connection is { OwesReply: true });
+
+    private static void Tick(RespServices resp, RespServices? sentinel, NodeMemory? memory)
+    {
+        memory?.Tick(resp.DataLimit.Policy.Evicts);
+        resp.Data.Tick();
+        resp.Guard.Tick();
+        sentinel?.Guard.Tick();
+        sentinel?.Sentinel!.AnnounceChange();
+        resp.Pause.EndIfDue(resp.Clients);
+    }
+
+    private static ConnectionGate LimitClients(ClusterSettings settings, RespServices resp)
+    {
+        // The Sentinel port takes as many clients as the port for data.
+        int ports = settings.SentinelPort > 0 ? 2 : 1;
+        long descriptors = ConnectionCapacity.DescriptorsOfProcess() / ports;
+        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
+        int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);
+        resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = clients })
+        {
+            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, settings.Shards, descriptors).Clients,
+        };
+        byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
+        return new ConnectionGate(() => capacity.Http, toHttp, resp.Metrics);
+    }
+
+    // These are methods of their own so that a node without TLS does not load its libraries.
+    private static void OfferTlsForHttp(ListenOptions listen, PeerClient peers) =>
+        OptionalTls.Use(listen, TlsOf(() => peers.Tls!.Certificate), () => peers.Tls is not null);
+
+    private static TlsHandshakeCallbackOptions TlsOf(Func<SslStreamCertificateContext> certificate) => new()
+    {
+        OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = certificate() }),
+    };
+
+    private static SettingsException Occupied(Exception e, string key, Endpoint endpoint) =>
+        e.GetBaseException() is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
+            ? new SettingsException($"{key}.port: {endpoint.Host}:{endpoint.Port} is in use by another program", e)
+            : new SettingsException($"{key}: cannot listen on {endpoint.Host}:{endpoint.Port}: {e.Message}", e);
+
+    private static IPEndPoint Resolve(string key, Endpoint endpoint)
+    {
+        if (IPAddress.TryParse(endpoint.Host, out var address)) return new IPEndPoint(address, endpoint.Port);
+        try
+        {
+            var addresses = Dns.GetHostAddresses(endpoint.Host);
+            var first = Array.Find(addresses, a => a.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0];
+            return new IPEndPoint(first, endpoint.Port);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException or IndexOutOfRangeException)
+        {
+            throw new SettingsException($"{key}: expected an address of this machine, got '{endpoint.Host}'", e);
+        }
+    }
+
+    /// <summary>Kestrel's TLS needs services that only a host's builder can register. No host is built.</summary>
+    private static IDisposable? AddTlsServices(KestrelServerOptions kestrel, ILoggerFactory logs)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
+        builder.Services.AddSingleton(logs);
+        builder.WebHost.UseKestrelCore();
+        kestrel.ApplicationServices = builder.Services.BuildServiceProvider();
+        return kestrel.ApplicationServices as IDisposable;
+    }
+}

@@ -1,0 +1,441 @@
+using Akka.Actor;
+using Cluster.Actors;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+using Cluster.Node.BucketCluster;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
+using Cluster.Storage;
+using Cluster.Storage.Time;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.Hosting;
+
+/// <summary>
+/// A node's lifecycle: data folder → listeners (clients wait) → ActorSystem → topology and shards → ready. Shutdown reverses it. Storage
+/// and listeners last as long as the process. The ActorSystem may be replaced.
+/// </summary>
+internal sealed class NodeHost : INodeHost, IAsyncDisposable
+{
+    /// <summary>How long a clean leave may take; the data is safe without it.</summary>
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>The time allowed for all leadership transfers. Each transfer has its own shorter timeout.</summary>
+    private static readonly TimeSpan LeadershipTransferTimeout = TimeSpan.FromSeconds(4);
+
+    private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
+
+    private readonly LoadedSettings _loaded;
+    private readonly ClusterSettings _settings;
+    private readonly TextWriter _output;
+    private readonly ILoggerFactory _logs;
+    private readonly ILogger _log;
+    private readonly NodeHealth _health = new();
+    private readonly LiveTopology _topology = new();
+    private readonly NodeClocks _clocks;
+    private readonly PeerClient _peers;
+    private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<NodeEntry> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    /// <summary>The time source for all shard timers.</summary>
+    private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
+    private readonly FeatureRange _levels = FeatureRange.OfThisProcess();
+    private volatile IActorRef? _guardian;
+    private NodeStorage? _storage;
+    private RespServices? _resp;
+    private NodeMemory? _memory;
+    private NodeMeter? _meter;
+    private ListenerFailureLog? _listenerFailures;
+    private ClusterDatabases? _sqlite;
+    private Lazy<ClusterBuckets>? _buckets;
+    private TestRestore? _testRestore;
+    private NodeApi? _api;
+    private Timer? _recording;
+    private SharedConfigService? _sharedConfig;
+    private Listeners? _listeners;
+    private ActorSystemRunner? _actors;
+    private WatchedFile? _secretFile;
+    private WatchedFile? _aclFile;
+    private NodeCertificate? _certificate;
+    private NodeContext? _node;
+    private ClockService? _clockKeeper;
+    private Task _becomingReady = Task.CompletedTask;
+    private volatile bool _stopping;
+    private int _started;
+
+    /// <param name="logs">Disposed with the node.</param>
+    public NodeHost(LoadedSettings loaded, TextWriter output, ILoggerFactory logs)
+    {
+        _loaded = loaded;
+        _settings = loaded.Settings;
+        _clocks = new NodeClocks(new HybridClock(_time, _settings.MaxClockSkew), Random.Shared.NextInt64(1, long.MaxValue))
+        {
+            TrustsOwnClock = _settings.TrustClock,
+        };
+        _peers = new PeerClient(_settings.Secret);
+        _output = output;
+        _logs = logs;
+        _log = _logs.CreateLogger("node");
+    }
+
+    /// <summary>False for a node that is embedded in an application.</summary>
+    public bool OwnsProcess { get; init; }
+
+    public NodeHealth Health => _health;
+
+    public bool OffersHttps => _peers.Tls is not null;
+
+    /// <summary>Completes with the node's addresses when it prints its ready line.</summary>
+    public Task<NodeEntry> Ready => _ready.Task;
+
+    /// <summary>Null until the shards run.</summary>
+    public RespBackend? Backend => _resp?.Backend;
+
+    /// <summary>The address advertised to clients, with the actual port.</summary>
+    private string RespAddress
+    {
+        get
+        {
+            string host = _settings.RespAnnounced.Host.Length > 0 ? _settings.RespAnnounced.Host : _settings.Resp.Host;
+            int port = _settings.RespAnnounced.Port > 0 ? _settings.RespAnnounced.Port : _listeners!.RespPort;
+            return $"{host}:{port}";
+        }
+    }
+
+    private string HttpAddress => $"{_settings.Http.Host}:{_listeners!.HttpPort}";
+
+    /// <summary>A peer given "0.0.0.0" would connect to itself.</summary>
+    private string AnnouncedHttpAddress =>
+        _settings.Http.Host is "0.0.0.0" or "::" ? $"{_settings.Remoting.Host}:{_listeners!.HttpPort}" : HttpAddress;
+
+    /// <exception cref="SettingsException">The node cannot start as configured.</exception>
+    public async Task StartAsync()
+    {
+        foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
+        _memory = NodeMemory.Start(_settings, OwnsProcess, _logs.CreateLogger("memory"));
+        _storage = NodeStorage.Open(_settings, _logs);
+        var stored = RefuseUnfit(_storage);
+        if (_settings.Sqlite.Databases.Count > 0) _sqlite = Monitored(new ClusterDatabases(_settings));
+        _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
+        _resp = new RespServices(
+            _storage.State.NodeId, _settings.NodeName, Release.Version, _settings.Routing, _topology, new RespMetrics())
+        {
+            Sessions = new SessionIssuer(_clocks.Hybrid),
+            Identity = _settings.Identity,
+            DefaultPolicy = _settings.CommitPolicy,
+            MaxStaleness = _settings.MaxStaleness,
+            Access = new AccessControl(_settings.RespPassword.Hashes),
+            Audit = new AuditLog(_logs.CreateLogger("audit")),
+            Ports = Ports,
+            KeyScope = _settings.KeyScope,
+            DataLimit = _settings.DataLimit,
+            RestartedAt = _storage.State.ClusterId is null ? null : Environment.TickCount64,
+            Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
+            WriteTimeout = _settings.WriteTimeout,
+            TraceOneIn = _settings.Telemetry.TraceOneIn,
+        };
+        if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
+        Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp, _peers, _logs)));
+        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
+        _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
+        _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
+        _api.WebConsole.Space = _storage.Environment.Space;
+        _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
+        if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
+        HttpExposure.Watch(_settings, _resp.Access, _log);
+        _resp.Admission = _admission.Task;
+        if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
+        _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
+        var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _api, _peers, _logs, _certificate, _memory));
+        try
+        {
+            _actors.Open();
+            _peers.Tls = _actors.Tls;
+        }
+        finally
+        {
+            _listeners = await listening.ConfigureAwait(false);
+        }
+
+        StartMeter();
+        _actors.Start();
+        if (_resp.Guard.Limits.ConnectionsMax is var clients && clients < _settings.ClientLimits.ConnectionsMax)
+            _log.LogWarning("cluster.resp.max-clients is lowered to {Clients}: raise the limit of {Resource}", clients,
+                clients == _resp.Guard.ConnectionCapacity ? "open files (ulimit -n)" : "memory");
+    }
+
+    /// <summary>The program has no listener without OTLP, and starts sooner without a meter.</summary>
+    private void StartMeter()
+    {
+        if (OwnsProcess && _settings.Telemetry.OtlpEndpoint is null) return;
+        if (!OwnsProcess && _settings.Telemetry is { OtlpEndpoint: not null } or { LogsJson: true })
+            _log.LogWarning("otlp-endpoint and log-format have no effect in an embedded node: its application exports and logs");
+        _listenerFailures = new ListenerFailureLog(_log);
+        _meter = new NodeMeter(_settings.NodeName, to => NodeMetrics.Write(to, _resp!, _health));
+        _meter.Publish();
+    }
+
+    private PortsDocument? Ports() => _listeners is not { } open ? null : new(
+        _node?.Topology?.Content.ClusterId ?? _resp!.NodeId, _settings.RespAnnounced.Port is > 0 and var port ? port : open.RespPort,
+        _settings.RespTls, open.HttpPort, OffersHttps, _settings.HttpRequireTls);
+
+    private T Monitored<T>(T part)
+        where T : IMonitored
+    {
+        _health.Monitored.Enqueue(part);
+        _meter?.Publish();
+        return part;
+    }
+
+    /// <summary>Fails the start before any port is opened. Returns the stored topology, if any.</summary>
+    private TopologyContent? RefuseUnfit(NodeStorage storage)
+    {
+        var state = storage.Bootstrap.Load();
+        if (state.Refusal(storage.Folder, storage.State.ClusterId, _levels) is { } reason) throw new NodeRefusedException(reason);
+        return state.Committed;
+    }
+
+    /// <summary>Reloads the secrets. Authenticated links stay open.</summary>
+    private void ReloadSecrets()
+    {
+        try
+        {
+            string text = File.ReadAllText(_settings.SecretFile);
+            if (!new SharedSecrets(text).AreNeeded) throw new FormatException("there is no secret in it");
+            _settings.Secret.Replace(text);
+            _log.LogInformation("reloaded the shared secrets from {File}", _settings.SecretFile);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            _log.LogError("keeping the previous shared secrets: {File}: {Cause}", _settings.SecretFile, e.Message);
+        }
+    }
+
+    void INodeHost.Refused(string line) => _refused.TrySetResult(line);
+
+    void INodeHost.Waiting(string text)
+    {
+        if (text.Length == 0) return;
+        _log.LogInformation("{Text}", text);
+        if (_resp!.Backend is not null) return;
+        _health.NotReadyBecause = text;
+        _resp.Loading = "LOADING " + text;
+        _admission.TrySetResult();
+    }
+
+    void INodeHost.Started(TopologyContent topology)
+    {
+        _topology.Attach(_node!);
+        _memory!.LogPlan();
+        _log.LogInformation(
+            "in cluster {Cluster}: nodes {Nodes}, shards {Shards}, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
+            topology.ShardCount, topology.Epoch);
+        if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
+        _sharedConfig!.Attach(_node!, topology);
+        var prepared = topology.Nodes.Length == 1
+            ? Task.CompletedTask // it leads at once
+            : WorkerPool.Shared.RunAsync(FirstLeadership.Prepare);
+        _becomingReady = BecomeReadyAsync(_node!.Shards!, HostAndPort(_node.Contact.Self.Remote), prepared);
+    }
+
+    void INodeHost.RebuildNeeded(string reason) => _actors!.Rebuild(reason);
+
+    /// <summary>
+    /// Starts the node's actors in a new ActorSystem. Their shared context, including the port, is created with the first system.
+    /// </summary>
+    private void Populate(ActorSystem system)
+    {
+        _node ??= CreateContext(((ExtendedActorSystem)system).Provider.DefaultAddress);
+        NodeExtension.Get(system).Context = _node;
+        _guardian = system.ActorOf(NodeGuardian.Props(_node), NodeGuardian.Name);
+    }
+
+    private NodeContext CreateContext(Address address)
+    {
+        var state = _storage!.State;
+        return new NodeContext
+        {
+            Links = _peers.Links,
+            Contact = new DiscoverySettings
+            {
+                Self = new NodeEntry(
+                    state.NodeId, _settings.NodeName, address.ToString(), RespAddress, AnnouncedHttpAddress, _settings.Region),
+                DataFolder = _storage.Folder,
+                ProcessId = Random.Shared.NextInt64(1, long.MaxValue),
+                StartedAt = _clocks.Hybrid.Next(),
+                Seeds = _settings.SeedNodes,
+                Expect = _settings.BootstrapExpect,
+                Shards = _settings.Shards,
+                Replicas = _settings.Replicas,
+                Levels = _levels,
+            },
+            BootstrapStore = _storage.Bootstrap,
+            Clocks = _clocks,
+            Time = _time,
+            Host = this,
+            Membership = new MembershipSettings
+            {
+                DownAfter = _settings.DownAfter,
+                LinkHeartbeat = _settings.ElectionTimeout / 3,
+                ReplaceAfter = _settings.ReplaceAfter,
+                MovesPerNode = _settings.MovesPerNode,
+                AdminTimeout = _settings.WriteTimeout,
+            },
+            Secrets = _settings.Secret,
+            OpenShards = OpenShards,
+            EditSharedConfig = SharedDocument.Edit,
+        };
+    }
+
+    /// <summary>Runs off the dispatchers. Each shard's recovery starts with its actor.</summary>
+    private HostedShards OpenShards(TopologyContent topology)
+    {
+        _storage!.BelongTo(topology.ClusterId);
+        if (_settings.NamesShards && _settings.Shards != topology.ShardCount)
+            _log.LogWarning("cluster.shards = {Wanted} has no effect: this cluster was formed with {Shards}. "
+                + "Another count needs new data folders", _settings.Shards, topology.ShardCount);
+        if (_settings.Archive is { } archive)
+        {
+            var root = ArchiveHosting.RootOf(archive, topology.Lineage);
+            _api!.Restore = new RestoreEndpoint(archive, root);
+            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage, topology.ShardCount));
+            _testRestore = TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore"));
+            if (_testRestore is not null) Monitored(_testRestore);
+        }
+
+        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time)
+        {
+            FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
+            HasSuccessor = () => !_stopping,
+        };
+        _clockKeeper!.Attach(shards.WakeAll);
+        _api!.WebConsole.Shards = shards;
+        return shards;
+    }
+
+    private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
+
+    /// <summary>Runs until asked to stop and returns the exit code.</summary>
+    /// <exception cref="NodeRefusedException">The cluster or the node's own data conflicts with its configuration.</exception>
+    public async Task<int> RunAsync(Task stopAsked)
+    {
+        var first = await Task.WhenAny(stopAsked, _refused.Task).ConfigureAwait(false);
+        if (first == _refused.Task) throw new NodeRefusedException(await _refused.Task.ConfigureAwait(false));
+        _log.LogInformation("stopping");
+        return ExitCode.Ok;
+    }
+
+    /// <summary>
+    /// Shuts down in order: stop accepting clients, transfer leaderships while serving existing clients, close connections between replies,
+    /// leave the cluster, close the shards, unlock the folder.
+    /// </summary>
+    public async ValueTask DisposeAsync()
+    {
+        _stopping = true;
+        _admission.TrySetResult();
+        _recording?.Dispose();
+        _secretFile?.Dispose();
+        _aclFile?.Dispose();
+        _certificate?.Dispose();
+        _health.NotReadyBecause = "stopping";
+        _listeners?.StopAcceptingClients();
+        if (_sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
+        await TransferLeadershipsAsync().ConfigureAwait(false);
+        if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
+        if (_buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
+        if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
+        await _becomingReady.ConfigureAwait(false);
+        if (_sharedConfig is not null) await _sharedConfig.DisposeAsync().ConfigureAwait(false);
+        if (_testRestore is { } test) await test.DisposeAsync().ConfigureAwait(false);
+        if (!OwnsProcess) _meter?.Dispose(); // The program exports once more after this.
+        _listenerFailures?.Dispose();
+        _node?.Shards?.Dispose();
+        if (_clockKeeper is not null) await _clockKeeper.DisposeAsync().ConfigureAwait(false);
+        _storage?.Dispose();
+        _logs.Dispose();
+    }
+
+    private async Task TransferLeadershipsAsync()
+    {
+        if (_guardian is not { } guardian || _node?.Shards is null) return;
+        try
+        {
+            await guardian.Ask<LeadershipsTransferred>(TransferAllLeaderships.Instance, LeadershipTransferTimeout).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            _log.LogWarning("not every leadership was transferred within {Seconds} s; "
+                + "clients of the remaining shards wait for an election. "
+                + "Run `cluster placement --at` against another node to list unreachable nodes",
+                LeadershipTransferTimeout.TotalSeconds);
+        }
+    }
+
+    /// <summary>
+    /// Admits clients once the shard actors run. It waits briefly for leaders so that the first commands need not. Without a majority no
+    /// leader is elected, and the node serves what it can.
+    /// </summary>
+    private async Task BecomeReadyAsync(NodeShards shards, string remoting, Task prepared)
+    {
+        long since = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(LeaderPoll);
+        var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
+        var queues = Enumerable.Range(ShardId.Meta, shards.Directory.Shards + 1).Select(shards.Router.QueueOf);
+        bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
+        while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
+            await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        if (_stopping) return;
+        _sqlite?.Start(_node!, _logs);
+        _sharedConfig!.Refresh();
+        _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
+        {
+            Links = _node!.Links, Archive = shards.Archive, Changes = new ChangeFeed(_node, new SlotClient(shards.Router)),
+                Slots = new SlotManagerClient(_node),
+        };
+        _sharedConfig.Start();
+        while (MayWait() && _resp.Access.IsBehind) await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        _admission.TrySetResult();
+        _meter?.Publish();
+        if (Directory.Exists(ClusterBuckets.FolderOf(_settings))) _ = _buckets!.Value; // starts the removal of deleted buckets
+        // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
+        while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
+        {
+            _health.NotReadyBecause = $"opening {opening} of {shards.Directory.Shards} shards";
+            await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        }
+
+        while (MayWait() && (LeaderlessShards(shards.Directory) > 0 || availability.LacksLinkToLeader))
+            await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        // Once this node is ready, others may stop and transfer their shards to it. A failed warm-up only costs latency.
+        await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (prepared.Exception is { } failure)
+            _log.LogWarning(failure.GetBaseException(), "warming up the leader code failed: the first writes to each shard will be slower");
+        if (_stopping) return;
+        if ((availability.Problem() ?? _health.Hold()) is { } problem)
+            _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);
+        _health.NotReadyBecause = null;
+        _log.LogInformation("the console is at {Url}", $"{(OffersHttps ? "https" : "http")}://{AnnouncedHttpAddress}/");
+        _ready.SetResult(_node.Contact.Self);
+        await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}")
+            .ConfigureAwait(false);
+        await _output.FlushAsync().ConfigureAwait(false);
+    }
+
+    private static int LeaderlessShards(ShardDirectory directory)
+    {
+        int count = 0;
+        for (int shard = 0; shard < directory.Shards; shard++)
+            if (directory[shard].Leadership.Leader is null) count++;
+        return count;
+    }
+}

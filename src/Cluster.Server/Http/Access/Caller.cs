@@ -1,0 +1,56 @@
+using System.Text;
+using Cluster.Node.Resp;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Cluster.Node.Http;
+
+/// <summary>Who sends an HTTP request. Its rights follow the present rules of its user.</summary>
+/// <param name="User">
+/// Whose rules on commands and keys apply. An anonymous caller has what a connection to the client port has before AUTH, or null.
+/// </param>
+/// <param name="IsValid">Whether its credentials would still be accepted.</param>
+internal sealed record Caller(User? User, Func<bool> IsValid)
+{
+    private static readonly User SecretHolder = new(UserRules.Everything("(secret)"));
+
+    /// <summary>Another node. The node that a client has reached checks its rights and filters the reply.</summary>
+    public static Caller Node { get; } = new(new User(UserRules.Everything("(node)")), () => true);
+
+    /// <summary>It has shown no credentials, to a port that needs none.</summary>
+    public bool IsAnonymous { get; private init; }
+
+    /// <summary>`~* +@all` gives it no right on this port.</summary>
+    public bool NeedsGrants { get; init; }
+
+    public string Name => IsAnonymous ? "(anonymous)" : Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(User!.Rules.Name));
+
+    /// <summary>For a route that needs more than <see cref="Right.Public"/>.</summary>
+    public static Caller Of(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
+
+    public static Caller Anonymous(User? user) => new(user, () => true) { IsAnonymous = true };
+
+    public static Caller WithSecret(Func<bool> isValid) => new(SecretHolder, isValid);
+
+    /// <param name="name">The slot, bucket or database.</param>
+    public bool Has(Right right, string name = "") => right switch
+    {
+        Right.Unset => false,
+        Right.Probe or Right.Public or Right.SignedIn => true,
+        Right.Keys => User is not null && Has(Right.View),
+        _ => IsAnonymous
+            || (User!.Rules is var rules && ((rules.HasAllRights && !NeedsGrants) || rules.Grants.Any(grant => grant.Gives(right, name)))),
+    };
+
+    /// <summary>By the rules on keys and databases alone.</summary>
+    public bool MayRead(int database, ReadOnlySpan<byte> key) => User is not null && User.Restrictions?.AllowRead(database, key) != false;
+
+    /// <summary>Whether the client port would let it run that command.</summary>
+    public bool MayRun(int database, params byte[][] words)
+    {
+        var command = new ArgumentList();
+        foreach (byte[] word in words) command.Add(word);
+        return User is not null && CommandTable.Find(words[0]) is { } spec
+            && User.Restrictions?.Check(spec, command.Arguments, [], database) is null;
+    }
+}

@@ -1,0 +1,27 @@
+using Cluster.Node.Resp;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Node.Http;
+
+/// <summary>Sends archive status and snapshot requests to all nodes, because each archives only the shards it leads.</summary>
+internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <param name="order">Requests snapshots before reporting the status.</param>
+    public static (HttpMethod Method, string Path) RouteOf(bool order) =>
+        order ? (HttpMethod.Post, "/api/archive/snapshot") : (HttpMethod.Get, "/api/archive");
+
+    public async Task ReplyAsync(HttpContext context, bool order)
+    {
+        if (order) resp.Backend?.Archive?.WantSnapshots();
+        var own = ArchiveDocument.RowOf(resp.NodeName, resp.Backend?.Archive);
+        var (topology, (method, path)) = (resp.Topology.Current, RouteOf(order));
+        var others = await Task.WhenAll(topology.Nodes.Where(node => !context.IsLocalView() && node.Id != resp.NodeId).Select(async node =>
+        {
+            var answer = await peers.AskAsync<ArchiveDocument>(node, method, path + "?view=local", Patience).ConfigureAwait(false);
+            return answer?.Nodes.FirstOrDefault() ?? new ArchiveDocument.NodeRow(node.Name, ArchiveDocument.Silent);
+        })).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new ArchiveDocument([own, .. others], topology.Shards.Length)).ConfigureAwait(false);
+    }
+}

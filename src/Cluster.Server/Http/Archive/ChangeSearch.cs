@@ -1,0 +1,40 @@
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
+
+namespace Cluster.Node.Http;
+
+/// <summary>What `archive find` and the console share of a search in the archive.</summary>
+internal static class ChangeSearch
+{
+    /// <summary>Returns a line for each part of the archive that could not be searched.</summary>
+    /// <param name="create">Gets the newest listing.</param>
+    public static async Task<List<string>> RunAsync(
+        RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, IEnumerable<int> shards, byte[]? key,
+        Action<ArchivedChange> found, CancellationToken cancellation)
+    {
+        // Lists again if the leases of a running cluster are ahead of the listing.
+        var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
+        var unread = latest.Lacking.Where(item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed);
+        var (missing, search) = (PlanDocument.LinesOf(unread).ToList(), create(planning.Catalog));
+        var wanted = key is null ? null : (ReadOnlyMemory<byte>?)key;
+        foreach (int shard in shards)
+            missing.AddRange((await search.RunAsync(shard, wanted, found, cancellation).ConfigureAwait(false)).Select(Describe));
+        return missing;
+    }
+
+    public static string TypeOf(ArchivedChange change) => KeyTags.NameOf(KeyTags.TypeOf(change.Tag));
+
+    public static string NameOf(ArchivedChangeKind kind) => kind switch
+    {
+        ArchivedChangeKind.Set => "set",
+        ArchivedChangeKind.Delete => "delete",
+        ArchivedChangeKind.FlushDatabase => "flushdb",
+        ArchivedChangeKind.Swap => "swapdb",
+        _ => "flushall",
+    };
+
+    private static string Describe(UnsearchedRecords records) => records.Last.IsNone
+        ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
+        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or follow a gap";
+}

@@ -1,0 +1,87 @@
+using Cluster.Buckets;
+using static Cluster.Node.Http.ApiBody;
+using static Cluster.Node.Http.ApiField;
+
+namespace Cluster.Node.Http;
+
+/// <summary>Describes the rows below /api/buckets. Their arguments and replies are BSON documents, not records.</summary>
+internal static class BucketOperations
+{
+    private static readonly ApiField Filter = new("filter", "object", "Which documents. {} matches all.");
+    private static readonly ApiField Expect = Number("expect", "Roll back unless this many documents match.");
+    private static readonly ApiField IndexFields = Text("fields", "Such as city,-age.").Required();
+
+    private static readonly ApiField[] Reading =
+        [Flag("local", "Read without a quorum. The result may be old."), Flag("exact", "Wrap 64-bit integers in $numberLong.")];
+
+    private static readonly ApiField[] Selection =
+        [Text("sort", "Such as city,-age."), Number("offset", "Matches to skip."), Number("limit", "The most matches to take.")];
+
+    private static readonly ApiField[] Query =
+        [Filter, .. Selection, Text("pick", "Only these fields, such as city,age."), Text("omit", "All but these fields."), .. Reading];
+
+    private static readonly ApiBody Inserted = Result(new ApiField("ids", "array", "The _id of each document."));
+    private static readonly ApiBody Existed = Result(Flag("existed", "Whether it was there before."));
+    private static readonly ApiBody Deleted = Result(Number("deleted", "How many documents."));
+
+    private static readonly ApiBody Status = Result(
+        Number("documents", "How many it has."), new("indexes", "array", "Each with fields, unique and sparse."),
+        Number("sequence", "The last commit."), Number("firstChange", "The oldest retained change."), Number("lastChange", "The newest."),
+        Text("changeCursor", "The cursor of the newest."), Number("pages", "Pages of the file."), Number("freePages", "The unused ones."),
+        Number("walBytes", "The size of the copy's WAL."), Flag("isReplica", "Whether the copy is a replica."));
+
+    private static readonly ApiField[] Change =
+    [
+        Number("sequence", "Its number."), Text("kind", "What happened."), new("id", null, "The _id."), Text("time", "In ISO 8601."),
+        Text("cursor", "Pass it as after to go on."), new("document", "object", "The new document."),
+    ];
+
+    public static ApiOperation? Describe(string method, string path) => (method, path.Split('/')[1..]) switch
+    {
+        (_, not ["api", "buckets", ..]) => null,
+        ("GET", [_, _]) => new("listBuckets", "The buckets", Result(new ApiField("buckets", "array", "Their names."))),
+        ("GET", [_, _, _]) => Command("status")! with { Id = "getBucket" },
+        ("DELETE", [_, _, _]) => new("deleteBucket", "Delete a whole bucket", Result(Number("deletedBytes", "The size of its log."))),
+        ("GET", [.., "documents"]) => Command("find")! with { Id = "getDocuments" },
+        ("POST", [.., "documents"]) => new("postDocuments", "Insert an object, an array or NDJSON", Inserted) { Request = Json },
+        ("GET", [.., "{id}"]) => new("getDocument", "Read a document", Json, Reading),
+        ("PUT", [.., "{id}"]) => new("putDocument", "Store a document", Existed) { Request = Json },
+        ("DELETE", [.., "{id}"]) => new("deleteDocument", "Delete a document", Deleted),
+        ("GET", [.., var name]) when Command(name) is { } read => read with { Id = read.Id + "ByUrl" },
+        ("POST", [.., var name]) when Command(name) is { } any => any with { Query = [], Request = any.Query is [] ? null : Of(any.Query) },
+        _ => null,
+    };
+
+    private static ApiOperation? Command(string name) => name switch
+    {
+        "find" => new("findDocuments", "Stream the matching documents", Lines, Query),
+        "count" => new("countDocuments", "Count the matches", Result(Number("count", "How many.")), Query),
+        "explain" => new("explainQuery", "Run a query and return its plan", Of<QueryPlan>(), Query),
+        "changes" => new("getBucketChanges", "The changes after a cursor", Lines with { Fields = Change },
+        [
+            Text("after", "A cursor. The default is the oldest change."), Number("limit", "1,000 by default, and at most 10,000."),
+            Number("wait", "Seconds to wait for one, at most 30."), .. Reading,
+        ]),
+        "status" => new("getBucketStatus", "Counts and indexes of this node's copy", Status, Reading),
+        "verify" => new("verifyBucket", "Check this node's copy", Status, Reading),
+        "vacuum" => new("vacuumBucket", "Rebuild the bucket without unused pages", Status),
+        "insert" => new("insertDocuments", "Insert documents", Inserted, new ApiField("documents", "array", "Objects.").Required()),
+        "replace" => new(
+            "replaceDocument", "Replace a document", Existed, new ApiField("id", null, "Its _id.").Required(),
+            new ApiField("document", "object", "The new one.").Required(), Flag("upsert", "Insert it if it is missing.")),
+        "update" => new(
+            "updateDocuments", "Change the matches", Result(Number("matched", "How many documents.")),
+            [Filter.Required(), new ApiField("update", "object", "New values by field.").Required(), Expect, .. Selection]),
+        "delete" => new("deleteDocuments", "Delete the matches", Deleted, [Filter.Required(), Expect, .. Selection]),
+        "index" => new(
+            "createIndex", "Create an index", Of(Flag("created", "It is new.").Required(), Flag("newBucket", "So is the bucket.")),
+            IndexFields, Flag("unique", "Refuse equal keys."), Flag("sparse", "Leave out documents without the fields.")),
+        "drop-index" => new("dropIndex", "Drop an index", Existed, IndexFields),
+        "transaction" => new(
+            "runTransaction", "Run several writes as one", Result(new ApiField("results", "array", "The reply of each.")),
+            new ApiField("commands", "array", "Objects with the name of a write in command, and its arguments.").Required()),
+        _ => null,
+    };
+
+    private static ApiBody Result(params ApiField[] fields) => Of([.. fields.Select(field => field.Required())]);
+}

@@ -1,0 +1,59 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Topology;
+
+namespace Cluster.Node.Http;
+
+/// <summary>The /api/slots document.</summary>
+internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
+{
+    /// <param name="View">Who reports it: leader, replica or none.</param>
+    public sealed record ShardRow(int Shard, string View, SlotRow[] Slots);
+
+    /// <summary>What is left before a loss is null without a limit.</summary>
+    public sealed record SlotRow(
+        string Name, string Kind, [Optional] string? Node, string State, long CreatedLsn, long RestartLsn, long WrittenLsn, long FlushedLsn,
+        long AppliedLsn, DateTime LastSeen, long RetainedBytes, long? BytesBeforeLoss, long? RecordsBeforeLoss,
+        double? IdleSecondsBeforeLoss, string? LostBecause = null, DateTime? LostAt = null);
+
+    public static ShardRow RowOf(ShardCell cell, bool leads, TopologyView topology) => new(
+        cell.Shard, leads ? "leader" : cell.HasLocalReplica ? "replica" : "none",
+        [.. cell.Slots.Slots.Select(standing => RowOf(standing, topology))]);
+
+    private static SlotRow RowOf(SlotStatus standing, TopologyView topology)
+    {
+        var (slot, confirmed) = (standing.Slot, standing.Slot.Confirmed);
+        return new(
+            slot.Name, SlotLabels.Of(slot.Kind), slot.Node == Guid.Empty ? null : topology.NameOf(slot.Node), SlotLabels.Of(standing.State),
+            slot.Created.Value, slot.Restart.Value, confirmed.Written.Value, confirmed.Flushed.Value, confirmed.Applied.Value,
+            DateTime.UnixEpoch.AddMicroseconds(slot.LastSeen), standing.RetainedBytes,
+            Left(standing.BytesBeforeLoss), Left(standing.RecordsBeforeLoss), Left(standing.IdleBeforeLoss) / 1e6,
+            slot.IsValid ? null : SlotLabels.Of(slot.Invalidation),
+            slot.IsValid ? null : DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt));
+
+        static long? Left(long value) => value < 0 ? null : value;
+    }
+}
+
+/// <summary>The default limits and the slot events that a node knows.</summary>
+internal sealed record SlotHistoryDocument(
+    string Node, long MaxBytes, long MaxRecords, long MaxIdleSeconds, SlotHistoryDocument.EventRow[] History)
+{
+    public sealed record EventRow(
+        DateTime Time, int Shard, string Slot, string Event, long RestartLsn, long RetainedBytes, string? Cause = null);
+
+    public static SlotHistoryDocument Of(string node, SlotSettings settings) => new(
+        node, settings.Limits.MaxBytes, settings.Limits.MaxRecords, settings.Limits.MaxIdleMicros / 1_000_000,
+        [
+            .. settings.History.Select(happened => new EventRow(
+                DateTime.UnixEpoch.AddMicroseconds(happened.At), happened.Shard, happened.Slot, ApiJson.NameOf(happened.Kind),
+                happened.Restart, happened.Bytes, happened.Cause.Length > 0 ? happened.Cause : null)),
+        ]);
+}
+
+/// <summary>What each shard has made of a command for a slot.</summary>
+internal sealed record SlotOutcome(string Slot, SlotOutcome.ShardRow[] Shards)
+{
+    public sealed record ShardRow(int Shard, string? Error = null, long? RestartLsn = null);
+}

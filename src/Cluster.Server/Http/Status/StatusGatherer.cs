@@ -1,0 +1,38 @@
+using Cluster.Actors.Topology;
+using Cluster.Node.Resp;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Node.Http;
+
+/// <summary>Answers /api/status. It asks the other nodes for their alarms, so that an operator has to reach only one node.</summary>
+internal sealed class StatusGatherer(RespServices resp, NodeHealth health, TopologyGatherer topology, PeerClient peers)
+{
+    public const string Path = "/api/status";
+
+    private sealed record LocalView(Guid Node, string[] Alarms);
+
+    public static string OlderRelease(NodeView node) => $"{node.Name}: it runs an older release, which reports no alarms";
+
+    public async Task GetAsync(HttpContext context)
+    {
+        var own = new LocalView(resp.NodeId, NodeAlarms.Of(resp, health));
+        object document = context.IsLocalView() ? own : await GatherAsync(own).ConfigureAwait(false);
+        await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
+    }
+
+    private async Task<ClusterStatus> GatherAsync(LocalView own)
+    {
+        var nodes = resp.Topology.Current.Nodes;
+        var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
+        var answers = others.OfType<LocalView>().Append(own).ToDictionary(view => view.Node, view => view.Alarms);
+        return ClusterStatus.Of(await topology.GatherAsync().ConfigureAwait(false), answers);
+    }
+
+    /// <summary>Null if that node does not answer, which becomes an alarm.</summary>
+    private async Task<LocalView?> AskAsync(NodeView node)
+    {
+        var older = new LocalView(node.Id, [OlderRelease(node)]);
+        var view = await peers.AskAsync(node, HttpMethod.Get, $"{Path}?view=local", PeerClient.BusyPatience, older).ConfigureAwait(false);
+        return view?.Node == node.Id ? view : null;
+    }
+}

@@ -1,0 +1,45 @@
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Node.PageLogs;
+
+/// <summary>Repeats a blocking step on its own thread. A failure is logged once and is an alarm until a step succeeds.</summary>
+internal sealed class RepeatedStep(string activity, ILogger log)
+{
+    private static readonly TimeSpan BackOffStep = TimeSpan.FromMilliseconds(50);
+    private const int BackOffStepsMax = 40;
+
+    private volatile string? _problem;
+
+    public string? Problem => _problem;
+
+    /// <summary>For a loop that lasts, and for work that waits for one. Either would keep its place in a bounded pool.</summary>
+    public static Task OnOwnThread(Action work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    public Task Start(Action step, TimeSpan interval, CancellationToken stop) => OnOwnThread(() =>
+    {
+        for (int failures = 0; !stop.WaitHandle.WaitOne(interval + BackOffStep * failures);)
+            failures = TryRun(step, stop) ? 0 : Math.Min(failures + 1, BackOffStepsMax);
+    });
+
+    public bool TryRun(Action step, CancellationToken stop)
+    {
+        try
+        {
+            step();
+            _problem = null;
+            return true;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return false;
+        }
+        catch (Exception e)
+        {
+            string problem = $"{activity} failed: {e.Message}";
+            if (problem != _problem) log.LogWarning("{Problem}", problem);
+            _problem = problem;
+            return false;
+        }
+    }
+}

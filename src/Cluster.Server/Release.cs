@@ -1,0 +1,10 @@
+using System.Reflection;
+
+namespace Cluster.Node;
+
+internal static class Release
+{
+    /// <summary>Without the commit that the SDK appends.</summary>
+    public static string Version { get; } =
+        typeof(Release).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+}

@@ -1,0 +1,14 @@
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>A database as one node sees it. Only its writer has a path and a lease.</summary>
+internal sealed record DatabaseDocument(
+    string Name, int Shard, string Role, string? Path, string? Lease, string? WriterNode, string? WriterHttp,
+    long Generation, long Txid, string? ReplicaPath, long ReplicaTxid, long LogBytes, string? Problem);
+
+internal sealed record DatabaseList(DatabaseDocument[] Databases);
+
+/// <summary>The LTX files of one level.</summary>
+internal sealed record LevelDocument(LevelDocument.FileRow[] Files)
+{
+    public sealed record FileRow(long MinTxid, long MaxTxid, long Bytes, DateTimeOffset Time);
+}

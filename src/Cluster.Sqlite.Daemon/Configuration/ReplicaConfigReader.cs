@@ -1,0 +1,114 @@
+using System.Globalization;
+using Cluster.Sqlite;
+using Cluster.Storage.Archive.Stores;
+
+namespace Cluster.Node.CommandLine.Sqlite;
+
+/// <summary>Reads the keys of a replica. At the top level the same keys are defaults. A replica's key wins over its URL.</summary>
+internal static class ReplicaConfigReader
+{
+    /// <summary>Everything except the location.</summary>
+    public static ReplicaOptions ReadShared(YamlSection section)
+    {
+        foreach (string key in (string[])["sse-customer-algorithm", "sse-customer-key", "sse-customer-key-path", "sse-kms-key-id"])
+        {
+            if (section.Has(key)) throw section.Error(key, "is not supported; use age, or the bucket's default encryption");
+        }
+
+        section.Ignore("sign-payload", "require-content-md5", "concurrency", "auto-recover", "retention-check-interval", "name");
+        var age = section.Section("age");
+        return new ReplicaOptions
+        {
+            Bucket = section.Text("bucket"),
+            Endpoint = section.Text("endpoint"),
+            Region = section.Text("region"),
+            AccessKeyId = section.Text("access-key-id"),
+            SecretAccessKey = section.Text("secret-access-key"),
+            ForcePathStyle = section.Flag("force-path-style"),
+            SkipVerify = section.Flag("skip-verify") ?? false,
+            PartBytes = section.Parse("part-size", "a size such as 16MiB", SizeOf),
+            AgeRecipients = [.. ReadKeys(age, "recipients"), .. ReadKeys(section, "age-recipients")],
+            AgeIdentities = [.. ReadKeys(age, "identities"), .. ReadKeys(section, "age-identities")],
+        };
+    }
+
+    public static ReplicaOptions Read(YamlSection section, ReplicaOptions defaults)
+    {
+        var own = ReadShared(section);
+        var location = ReadLocation(section, own.Bucket, defaults.Bucket);
+        var replica = Complete(Complete(own with { Path = location.Path, Bucket = location.Bucket }, location), defaults);
+        return replica with { SkipVerify = section.Flag("skip-verify") ?? replica.SkipVerify };
+    }
+
+    public static ReplicaOptions Complete(ReplicaOptions replica, ReplicaOptions defaults) => replica with
+    {
+        Endpoint = replica.Endpoint ?? defaults.Endpoint,
+        Region = replica.Region ?? defaults.Region,
+        AccessKeyId = replica.AccessKeyId ?? defaults.AccessKeyId,
+        SecretAccessKey = replica.SecretAccessKey ?? defaults.SecretAccessKey,
+        ForcePathStyle = replica.ForcePathStyle ?? defaults.ForcePathStyle,
+        SkipVerify = replica.SkipVerify || defaults.SkipVerify,
+        PartBytes = replica.PartBytes ?? defaults.PartBytes,
+        AgeRecipients = replica.AgeRecipients.Count > 0 ? replica.AgeRecipients : defaults.AgeRecipients,
+        AgeIdentities = replica.AgeIdentities.Count > 0 ? replica.AgeIdentities : defaults.AgeIdentities,
+    };
+
+    public static ReplicaOptions ParseUrl(string url) => ReplicaOptions.Parse(url) is var replica && replica.Bucket is null
+        ? replica with { Path = SqliteConfig.ExpandPath(replica.Path) }
+        : replica;
+
+    private static ReplicaOptions ReadLocation(YamlSection section, string? bucket, string? defaultBucket)
+    {
+        string? url = section.Text("url"), path = section.Text("path"), type = section.Text("type")?.ToLowerInvariant();
+        if (url is not null && path is not null) throw section.Error("path", "cannot be used together with url");
+        if (url is not null && bucket is not null) throw section.Error("bucket", "cannot be used together with url");
+        if (path is not null && ReplicaOptions.IsUrl(path)) throw section.Error("path", "cannot be a URL; use the key url");
+        try
+        {
+            if (url is not null) return ParseUrl(url);
+        }
+        catch (ObjectStoreException e)
+        {
+            throw section.Error("url", e.Message);
+        }
+
+        return (type ?? (bucket is null ? "file" : "s3")) switch
+        {
+            "file" => ParseUrl(path ?? throw section.Error("url", "url or path is required")),
+            "s3" => new() { Path = path ?? "", Bucket = bucket ?? defaultBucket ?? throw section.Error("bucket", "is required") },
+            _ => throw section.Error("type", $"'{type}' is not supported; the types are file and s3"),
+        };
+    }
+
+    /// <summary>A value is a key or the path of a key file. An empty one, as from an unset variable, must not mean plaintext.</summary>
+    private static IEnumerable<string> ReadKeys(YamlSection section, string key)
+    {
+        string[] values = section.Texts(key);
+        if (values.Contains("") || (section.Mentions(key) && values is [])) throw section.Error(key, "is empty; is a variable unset?");
+        return values.SelectMany(value =>
+        {
+            bool isFile = value is ['/' or '~' or '.', ..] || File.Exists(value);
+            if (isFile && !File.Exists(SqliteConfig.ExpandPath(value))) throw section.Error(key, $"{value} does not exist");
+            string text = isFile ? File.ReadAllText(SqliteConfig.ExpandPath(value)) : value;
+            string[] keys = [.. text.Split(['\r', '\n'], StringSplitOptions.TrimEntries).Where(line => line is not ("" or ['#', ..]))];
+            return keys.Length > 0 ? keys : throw section.Error(key, $"{value} holds no key");
+        });
+    }
+
+    private static long? SizeOf(string text)
+    {
+        int end = text.AsSpan().LastIndexOfAnyInRange('0', '9') + 1;
+        long? unit = text[end..].Trim().ToLowerInvariant().TrimEnd('b') switch
+        {
+            "" => 1,
+            "k" => 1_000,
+            "m" => 1_000_000,
+            "g" => 1_000_000_000,
+            "ki" => 1 << 10,
+            "mi" => 1 << 20,
+            "gi" => 1 << 30,
+            _ => null,
+        };
+        return double.TryParse(text[..end], CultureInfo.InvariantCulture, out double count) && count > 0 ? (long?)(count * unit) : null;
+    }
+}

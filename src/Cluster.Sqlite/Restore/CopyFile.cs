@@ -1,0 +1,179 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Cluster.Sqlite.Capture;
+using Cluster.Storage.Files;
+using Cluster.Storage.Sqlite;
+using Microsoft.Win32.SafeHandles;
+
+namespace Cluster.Sqlite;
+
+/// <summary>
+/// The database file of a copy, for changes that bypass SQLite. They need a moment without readers, and leave the file in WAL mode.
+/// Close this process's connections before disposing it, because closing any descriptor of a file releases their POSIX locks.
+///
+/// Invariants:
+/// I1. A WAL is dropped only for a change that has every page.
+/// I2. Pages change only under SQLite's exclusive lock, and together with the change counter, which makes readers drop their caches.
+/// I3. The magic is invalid while pages change. If the process dies then, readers get an error until the file is applied again.
+/// I4. The RESERVED lock is held throughout, which keeps other followers out.
+/// </summary>
+internal sealed partial class CopyFile : IDisposable
+{
+    public const int JournalModeAt = 18;
+
+    private const int PageSizeAt = 16;
+    private const int ChangeCounterAt = 24;
+    private const int HeadBytes = 28;
+
+    // SQLite's lock bytes, counted from LtxFormat.LockOffset.
+    private const int Pending = 0;
+    private const int Reserved = 1;
+    private const int Shared = 2;
+    private const int SharedBytes = 510;
+
+    /// <summary>F_OFD_SETLK. Unlike a POSIX lock, it also excludes SQLite connections of the same process.</summary>
+    private const int SetLock = 37;
+    private const short WriteLock = 1;
+    private const short NoLock = 2;
+
+    private readonly SafeFileHandle _handle;
+    private readonly PosixDataFile _file;
+
+    public CopyFile(string path)
+    {
+        _handle = PosixFileLayer.OpenHandle(path, Libc.O_RDWR | Libc.O_CREAT);
+        _file = new PosixDataFile(_handle, path);
+        if (TryLock(WriteLock, Reserved))
+            return;
+        _file.Dispose();
+        throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process already follows or writes {path}");
+    }
+
+    public static ReadOnlySpan<byte> WalMode => [2, 2];
+
+    public bool IsInWalMode
+    {
+        get
+        {
+            Span<byte> head = stackalloc byte[JournalModeAt + 2];
+            _file.Read(0, head);
+            return head.StartsWith("SQLite format 3\0"u8) && head.EndsWith(WalMode);
+        }
+    }
+
+    public int PageSize
+    {
+        get
+        {
+            Span<byte> size = stackalloc byte[2];
+            _file.Read(PageSizeAt, size);
+            return size is [0, 1] ? 65536 : BinaryPrimitives.ReadUInt16BigEndian(size);
+        }
+    }
+
+    private string WalPath => _file.Path + "-wal";
+
+    public static void UseWalMode(IDataFile database)
+    {
+        if (database.Length > 0)
+            database.Write(JournalModeAt, WalMode);
+    }
+
+    public bool Has(uint number, ReadOnlySpan<byte> page)
+    {
+        Span<byte> stored = stackalloc byte[page.Length];
+        return _file.Read((number - 1L) * page.Length, stored) == page.Length && stored.SequenceEqual(page);
+    }
+
+    /// <summary>Blocks until current read transactions have ended and the change is durable.</summary>
+    public void Overwrite(LtxDecoder decoder, bool hasEveryPage, PageChecksums? checksums, CancellationToken cancellation)
+    {
+        try
+        {
+            // PENDING comes first. It keeps new readers out while the current ones finish.
+            while (!TryLock(WriteLock, Pending) || !TryLock(WriteLock, Shared, SharedBytes))
+            {
+                // In WAL mode a connection holds its lock until it closes.
+                if (File.Exists(WalPath))
+                    throw new IOException($"{_file.Path} is damaged or gets another page size; close its connections for a moment");
+                cancellation.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(2));
+                cancellation.ThrowIfCancellationRequested();
+            }
+
+            if (!hasEveryPage && new FileInfo(WalPath) is { Exists: true, Length: > 0 }) // I1
+                throw new IOException($"{_file.Path} is damaged; delete it to restore it again");
+            WritePages(decoder, checksums);
+            if (checksums is null)
+                CreateSideFiles();
+        }
+        finally
+        {
+            TryLock(NoLock, Shared, SharedBytes);
+            TryLock(NoLock, Pending);
+        }
+
+        _file.Sync();
+    }
+
+    public void Dispose()
+    {
+        // A child process shares the descriptor between fork and exec, and would keep the lock for that long.
+        if (!_handle.IsClosed)
+            TryLock(NoLock, Reserved);
+        _file.Dispose();
+    }
+
+    private void WritePages(LtxDecoder decoder, PageChecksums? checksums)
+    {
+        Span<byte> head = stackalloc byte[HeadBytes];
+        _file.Read(0, head);
+        var counter = BinaryPrimitives.ReadUInt32BigEndian(head[ChangeCounterAt..]) + 1;
+        WriteHead(head, counter, valid: false);
+        File.Delete(WalPath);
+        File.Delete(_file.Path + "-shm");
+        while (decoder.MoveNext())
+        {
+            checksums?.Set(decoder.PageNumber, decoder.Page);
+            var deferred = decoder.PageNumber == 1 ? HeadBytes : 0;
+            decoder.Page[..deferred].CopyTo(head);
+            _file.Write(((decoder.PageNumber - 1L) * decoder.Page.Length) + deferred, decoder.Page[deferred..]);
+        }
+
+        checksums?.Commit(decoder.Header.Commit);
+        _file.Truncate((long)decoder.Header.Commit * decoder.Header.PageSize);
+        if (decoder.Header.Commit > 0)
+            WriteHead(head, counter + 1, valid: true);
+    }
+
+    /// <summary>Otherwise a waiting reader of another user might create them, and this process could not write to them.</summary>
+    private void CreateSideFiles()
+    {
+        foreach (var path in (string[])[WalPath, _file.Path + "-shm"])
+        {
+            using var created = PosixFileLayer.OpenHandle(path, Libc.O_RDWR | Libc.O_CREAT);
+            if (!OperatingSystem.IsWindows())
+                File.SetUnixFileMode(created, File.GetUnixFileMode(_handle));
+        }
+    }
+
+    private void WriteHead(Span<byte> head, uint counter, bool valid)
+    {
+        head[0] = valid ? (byte)'S' : (byte)0;
+        WalMode.CopyTo(head[JournalModeAt..]);
+        BinaryPrimitives.WriteUInt32BigEndian(head[ChangeCounterAt..], counter);
+        _file.Write(0, head);
+    }
+
+    private bool TryLock(short type, int offset, int length = 1)
+    {
+        if (Control(_handle, SetLock, new RangeLock(type, 0, LtxFormat.LockOffset + offset, length, 0)) == 0)
+            return true;
+        return Marshal.GetLastPInvokeError() is Libc.EAGAIN or Libc.EACCES ? false : throw Libc.LastError("lock", _file.Path);
+    }
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeFileHandle file, int command, in RangeLock range);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct RangeLock(short Type, short Whence, long Start, long Length, int ProcessId);
+}

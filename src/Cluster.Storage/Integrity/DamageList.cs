@@ -1,0 +1,63 @@
+namespace Cluster.Storage.Integrity;
+
+/// <summary>The known damage of one replica's files. It may outlive an opening of the store. Any thread.</summary>
+/// <param name="changed">Called on any thread when a range is found, ends, or can be read again. It must not block.</param>
+internal sealed class DamageList(Action? changed = null)
+{
+    private readonly Lock _gate = new();
+    private DamagedRange[] _ranges = [];
+    private long _found;
+
+    /// <summary>In the order in which they were found.</summary>
+    public IReadOnlyList<DamagedRange> Ranges => Volatile.Read(ref _ranges);
+
+    /// <summary>The number of damaged ranges and small files that were ever found.</summary>
+    public long Found => Interlocked.Read(ref _found);
+
+    /// <summary>Slots wait at a segment that cannot be repaired. Another replica may still have the part that they need.</summary>
+    public bool HoldsUpSlots { get; set; }
+
+    /// <summary>A planted bug, which the simulator must find: point reads ignore a mismatch.</summary>
+    internal bool SkipsCheck { get; set; }
+
+    /// <summary>Ends an attempt that has not repaired the range.</summary>
+    public void GiveUp(DamagedRange range)
+    {
+        range.IsGivenUp = true;
+        Advance(range);
+    }
+
+    internal void CountFound() => Interlocked.Increment(ref _found);
+
+    internal void Add(DamagedRange range)
+    {
+        lock (_gate)
+            Volatile.Write(ref _ranges, [.. _ranges, range]);
+        CountFound();
+        changed?.Invoke();
+    }
+
+    internal void Remove(DamagedRange range)
+    {
+        lock (_gate)
+            Volatile.Write(ref _ranges, Array.FindAll(_ranges, other => other != range));
+        range.Extent.Damage = null;
+        Advance(range);
+    }
+
+    /// <summary>Removes the file's ranges that end after that offset.</summary>
+    internal void Withdraw(CheckedFile file, long from)
+    {
+        foreach (var range in Volatile.Read(ref _ranges))
+        {
+            if (range.File == file && range.Extent.End > from)
+                Remove(range);
+        }
+    }
+
+    internal void Advance(DamagedRange range)
+    {
+        range.Advance();
+        changed?.Invoke();
+    }
+}

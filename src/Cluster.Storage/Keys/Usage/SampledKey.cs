@@ -1,0 +1,4 @@
+namespace Cluster.Storage.Keys;
+
+/// <summary>A committed key with its mark (<see cref="AccessClock"/>).</summary>
+internal readonly record struct SampledKey(KeyHash Hash, ValueLocation Location, long ExpiresAt, uint Mark);

@@ -1,0 +1,83 @@
+namespace Cluster;
+
+/// <summary>
+/// Counts the memory of keys and of work against a <see cref="MemoryPlan"/>. Work is what clients hold, and leases. Either takes at most
+/// two thirds of it, so neither starves the other. Any thread.
+/// </summary>
+internal sealed class MemoryBudget(MemoryPlan plan)
+{
+    private long _keyBytes;
+    private long _clientBytes;
+    private long _leasedBytes;
+
+    /// <summary>The nodes of a process share it, as they share the pools and caches.</summary>
+    public static MemoryBudget OfProcess { get; } = new(MemoryPlan.OfContainer());
+
+    public MemoryPlan Plan { get; set; } = plan;
+
+    /// <summary>Null if the process is somebody else's: its size then says nothing about the node.</summary>
+    public ResidentMemory? Resident { get; set; }
+
+    public long KeyBytes => Volatile.Read(ref _keyBytes);
+
+    public long ClientBytes => Volatile.Read(ref _clientBytes);
+
+    public long LeasedBytes => Volatile.Read(ref _leasedBytes);
+
+    public long UsedBytes => Resident?.Bytes ?? KeyBytes + ClientBytes + LeasedBytes;
+
+    /// <summary>What new keys may still take. Zero or less: none are accepted.</summary>
+    public long KeyRoom => Math.Min(Plan.KeyBytesMax - KeyBytes, Resident is { IsExhausted: true } ? 0 : long.MaxValue);
+
+    public long WorkBytes => Plan.WorkBytesBeside(Math.Min(KeyBytes, Plan.FollowerKeyBytesMax));
+
+    /// <summary>This node's part of the smallest <see cref="WorkBytes"/> among its peers, which get copies of its large writes.</summary>
+    public long PeerWorkBytes { get; set; } = long.MaxValue;
+
+    public long LeasedBytesMax => WorkBytes / 3 * 2;
+
+    public long ClientBytesMax => WorkBytes is var work && LeasedBytes < work / 3 ? work / 3 * 2 : Math.Max(work - LeasedBytes, work / 3);
+
+    public bool AreClientsNearLimit => ClientBytes > 0 && ClientBytes > ClientBytesMax / 2;
+
+    /// <summary>The size in this process of a cache or queue that has that many bytes where memory is ample.</summary>
+    public static long Scale(long bytes) => (long)(bytes * OfProcess.Plan.Share);
+
+    /// <inheritdoc cref="Scale(long)"/>
+    public static int Scale(int bytes) => (int)Scale((long)bytes);
+
+    public void ChargeClients(long bytes) => Charge(ref _clientBytes, bytes);
+
+    /// <summary>Whether work could take that much more now. It takes nothing.</summary>
+    public bool HasRoom(long bytes) => Allows(LeasedBytes + bytes, bytes);
+
+    /// <summary>Precedes an allocation that is not leased, so that garbage makes room. False: it may pass the limit.</summary>
+    public bool Expect(long bytes) => Resident?.TryMakeRoom(bytes, isOptional: false) != false;
+
+    internal void ChargeKeys(long bytes) => Charge(ref _keyBytes, bytes);
+
+    /// <summary>For memory that is given back, or that cannot be refused.</summary>
+    internal void ChargeLeased(long bytes) => Interlocked.Add(ref _leasedBytes, bytes);
+
+    internal bool TryLease(long bytes)
+    {
+        // The first check keeps a hopeless request out of the count, where it would make others fail.
+        if (!IsWithinWork(LeasedBytes + bytes))
+            return false;
+        if (Allows(Interlocked.Add(ref _leasedBytes, bytes), bytes))
+            return true;
+        ChargeLeased(-bytes);
+        return false;
+    }
+
+    private bool Allows(long leased, long growth) => IsWithinWork(leased) && Resident?.TryMakeRoom(growth, isOptional: true) != false;
+
+    private bool IsWithinWork(long leased) => leased <= LeasedBytesMax && leased + ClientBytes <= WorkBytes;
+
+    private void Charge(ref long counter, long bytes)
+    {
+        Interlocked.Add(ref counter, bytes);
+        if (bytes > 0)
+            Expect(bytes);
+    }
+}

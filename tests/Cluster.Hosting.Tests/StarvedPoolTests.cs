@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Cluster.Node.Tests;
+using Xunit;
+
+namespace Cluster.Hosting.Tests;
+
+public class StarvedPoolTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Embedded_nodes_elect_commit_and_serve_new_clients_while_the_thread_pool_runs_nothing(bool hasTls)
+    {
+        using var folder = new TemporaryFolder();
+        var settings = hasTls ? TlsSettings(folder) : [];
+        // Akka needs the pool for a new connection, so a pause of a busy machine must not end one.
+        settings["akka.remote.transport-failure-detector.acceptable-heartbeat-pause"] = "120s";
+        using var leader = StartProcess(folder, settings);
+        try
+        {
+            string ready = (await leader.StandardOutput.ReadLineAsync().WaitAsync(Client.Patience))!;
+            await using var nodes = await ClusterNodes.StartAsync(2, options =>
+            {
+                options.SeedNodes.Add($"akka.{(hasTls ? "ssl." : "")}tcp://cluster@{ready.Split("remoting=")[1]}");
+                foreach (var (key, value) in settings) options.Settings[key] = value;
+            });
+            WhileStarved(() =>
+            {
+                Assert.Equal("+OK", Call(nodes[0], hasTls, "SET", "before", "1"));
+                leader.Kill();
+                leader.WaitForExit();
+                Assert.Equal("+OK", Call(nodes[0], hasTls, "SET", "after", "2"));
+                // The shard's timer ends this wait. It outlasts the election timeout.
+                Assert.Equal("*-1", Call(nodes[1], hasTls, "BLPOP", "nothing", "2"));
+                string large = new('x', 4 << 20);
+                foreach (var node in nodes)
+                {
+                    Assert.Equal("+OK", Call(node, hasTls, "SET", "large", large));
+                    Assert.Equal(large, Call(node, hasTls, "GET", "large"));
+                    Assert.Equal(":2", Call(node, hasTls, "EXISTS", "before", "after"));
+                    Assert.Equal("*3", Call(node, hasTls, "SUBSCRIBE", "news"));
+                    Assert.Equal("# Server", Call(node, hasTls, "INFO"));
+                }
+            });
+        }
+        finally
+        {
+            leader.Kill();
+            await leader.WaitForExitAsync();
+        }
+    }
+
+    private static void WhileStarved(Action test)
+    {
+        ThreadPool.GetMinThreads(out int least, out _);
+        ThreadPool.GetMaxThreads(out int most, out int ports);
+        Assert.True(ThreadPool.SetMaxThreads(Math.Max(least, Environment.ProcessorCount), ports));
+        var released = new ManualResetEventSlim();
+        try
+        {
+            for (int i = 0; i < least + 1000; i++) ThreadPool.QueueUserWorkItem(_ => released.Wait());
+            var behind = Task.Factory.StartNew(() => { }, default, TaskCreationOptions.PreferFairness, TaskScheduler.Default);
+            test();
+            Assert.False(behind.IsCompleted, "the pool was not starved");
+        }
+        finally
+        {
+            released.Set();
+            ThreadPool.SetMaxThreads(most, ports);
+        }
+    }
+
+    /// <summary>On a new connection, without the pool. Returns the first line of the reply, or of a bulk reply's content.</summary>
+    private static string? Call(ClusterNode node, bool hasTls, params string[] words)
+    {
+        using var socket = new TcpClient();
+        socket.SendTimeout = socket.ReceiveTimeout = (int)Client.Patience.TotalMilliseconds;
+        socket.Connect(IPEndPoint.Parse(node.Endpoint));
+        Stream stream = hasTls ? new SslStream(socket.GetStream(), false, static (_, _, _, _) => true) : socket.GetStream();
+        (stream as SslStream)?.AuthenticateAsClient("node");
+        using var reader = new StreamReader(stream);
+        byte[] command = Encoding.ASCII.GetBytes($"*{words.Length}\r\n{string.Concat(words.Select(w => $"${w.Length}\r\n{w}\r\n"))}");
+        for (var waited = Stopwatch.StartNew(); ;)
+        {
+            stream.Write(command);
+            string? line = reader.ReadLine();
+            // On a busy machine an election can outlast a command.
+            if (line is ['-', ..] && waited.Elapsed < Client.Patience) continue;
+            return line is ['$', not '-', ..] ? reader.ReadLine() : line;
+        }
+    }
+
+    private static Dictionary<string, string> TlsSettings(TemporaryFolder folder)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
+        string file = folder.File("node.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
+        return new() { ["cluster.resp.tls"] = "on", ["cluster.tls.certificate"] = file, ["cluster.tls.verify"] = "off" };
+    }
+
+    private static Process StartProcess(TemporaryFolder folder, Dictionary<string, string> settings)
+    {
+        string[] definitions =
+        [
+            "cluster.node-name=outside", $"cluster.data-dir={folder.Path}/data", "akka.loglevel=ERROR", "cluster.resp.port=0",
+            "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0", .. settings.Select(setting => $"{setting.Key}={setting.Value}"),
+        ];
+        var arguments = definitions.SelectMany(definition => new[] { "-D", definition });
+        string program = Path.Combine(AppContext.BaseDirectory, "Cluster.Node");
+        return Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+    }
+}

@@ -1,0 +1,108 @@
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+
+namespace Cluster.Journal.Tests;
+
+[Collection(nameof(SharedNode))]
+public class QueryTests(SharedNode shared)
+{
+    [Theory]
+    [InlineData("1")]
+    [InlineData("5")]
+    public async Task A_live_query_under_concurrent_writers_equals_a_later_one_from_any_offset(string shards)
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = shards);
+        await using var app = new Application([node.Endpoint]);
+        var live = app.ListAsync(app.Queries.EventsByTag("t").Take(40 * 100));
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(async id =>
+        {
+            var actor = await app.RecoverAsync($"id-{id}");
+            for (int i = 0; i < 20; i++) await actor.PersistAsync(["other#u", .. Enumerable.Repeat("x#t#u", 5)]);
+        }));
+        var seen = (await live).Select(Describe).ToArray();
+        Assert.Equal(seen.Select(one => one.Offset).Distinct().Order(), seen.Select(one => one.Offset));
+        Assert.All(seen.GroupBy(one => one.Id, one => one.Number), numbers => Assert.Equal(numbers.Distinct().Order(), numbers));
+        foreach (int last in new[] { 0, 3456, 3998, 3999 })
+        {
+            var rest = await app.ListAsync(app.Queries.CurrentEventsByTag("t", Offset.Sequence(seen[last].Offset)));
+            Assert.Equal(seen[(last + 1)..], rest.Select(Describe));
+        }
+    }
+
+    [Fact]
+    public async Task No_event_falls_behind_an_offset_from_a_partition_whose_clock_is_a_day_ahead()
+    {
+        const string name = "akka.persistence.replicated.name = clocks";
+        await using Application app = shared.Start(name), other = shared.Start(name);
+        long tomorrow = 1000 * DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeMilliseconds();
+        Assert.Equal("*1", await shared.Node.CallAsync($"JOURNAL.CLOSE a {tomorrow} {Store.Of(app.System).PartitionOf("early").Key}"));
+        await app.PersistAsync("early", "x");
+        var offset = Assert.Single(await app.ListAsync(app.Queries.CurrentAllEvents())).Offset;
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(id => other.PersistAsync($"{id}", "y")));
+
+        // Several of them have the same time in different partitions.
+        for (int left = 20; left > 0; left--)
+        {
+            var rest = await app.ListAsync(app.Queries.CurrentAllEvents(offset));
+            Assert.Equal(left, rest.Length);
+            offset = rest[0].Offset;
+        }
+    }
+
+    [Fact]
+    public async Task Live_queries_are_woken_by_the_write()
+    {
+        await using var app = shared.Start("akka.persistence.replicated.timeout = 1h");
+        var (ids, tagged) = (app.Follow(app.Queries.PersistenceIds()), app.Follow(app.Queries.EventsByTag("t")));
+        var (all, byId) = (app.Follow(app.Queries.AllEvents()), app.ListAsync(app.Queries.EventsByPersistenceId("0", 2, 3)));
+        for (int i = 0; i < 24; i++)
+        {
+            await app.PersistAsync($"{i % 6}", $"{i}#t");
+            if (i < 6) Assert.Equal($"{i}", await ids());
+            Assert.Equal(["t"], (await tagged()).Tags);
+            Assert.Equal($"{i}#t", (await all()).Event);
+        }
+
+        Assert.Equal(["6#t", "12#t"], (await byId).Select(one => one.Event));
+        Assert.Equal(["0", "1", "2", "3", "4", "5"], await app.ListAsync(app.Queries.CurrentPersistenceIds()));
+        Assert.Equal(3, (await app.ListAsync(app.Queries.CurrentEventsByPersistenceId("1", 2, long.MaxValue))).Length);
+    }
+
+    [Fact]
+    public async Task Resuming_within_a_split_event_skips_none_of_its_parts()
+    {
+        await using var app = shared.Start();
+        await app.PersistAsync("a", "before", "x+y", "after");
+        var all = await app.ListAsync(app.Queries.CurrentAllEvents());
+        Assert.Equal(["x", "y", "after"], (await app.ListAsync(app.Queries.CurrentAllEvents(all[1].Offset))).Select(one => one.Event));
+        Assert.Equal(["after"], (await app.ListAsync(app.Queries.CurrentAllEvents(all[2].Offset))).Select(one => one.Event));
+        Assert.Empty(await app.ListAsync(app.Queries.CurrentAllEvents(Offset.Sequence(long.MaxValue))));
+        Assert.Throws<ArgumentException>(() => app.Queries.AllEvents(Offset.TimeBasedUuid(Guid.Empty)));
+    }
+
+    [Fact]
+    public async Task A_stopped_query_and_a_stopped_system_close_their_connections_quietly()
+    {
+        using var relay = new Relay(shared.Node);
+        await using var app = new Application([relay.Endpoint], "akka.loglevel = WARNING");
+        using var log = Inbox.Create(app.System);
+        app.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.LogEvent));
+        await app.ListAsync(app.Queries.CurrentAllEvents());
+        await HasConnectionsAsync(3);
+        var stop = app.Queries.AllEvents().ViaMaterialized(KillSwitches.Single<EventEnvelope>(), Keep.Right)
+            .To(Sink.Ignore<EventEnvelope>()).Run(app.System);
+        await HasConnectionsAsync(6);
+        stop.Shutdown();
+        await HasConnectionsAsync(3);
+        log.Receiver.Tell("nothing was logged");
+        Assert.Equal("nothing was logged", await log.ReceiveAsync(Client.Patience));
+        await app.DisposeAsync();
+        await HasConnectionsAsync(0);
+
+        Task HasConnectionsAsync(int count) => Client.EventuallyAsync(async () => Assert.Equal(count, relay.Connections));
+    }
+
+    private static (long Offset, string Id, long Number) Describe(EventEnvelope envelope) =>
+        (((Sequence)envelope.Offset).Value, envelope.PersistenceId, envelope.SequenceNr);
+}

@@ -1,0 +1,224 @@
+using System.Net;
+using System.Net.Http.Json;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
+using Cluster.Node.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Cluster.Node.Tests.Http;
+
+/// <summary>The console's routes on a node with an archive. The user `app` may use only the keys `app:*`.</summary>
+public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassFixture<ConsoleApiTests.ArchivedNode>
+{
+    public sealed class ArchivedNode : IAsyncLifetime
+    {
+        private readonly TemporaryFolder _folder = new();
+        private NodeHost _host = null!;
+
+        public HttpClient Admin { get; } = new();
+
+        public HttpClient App { get; } = new();
+
+        public async Task InitializeAsync()
+        {
+            string[] settings =
+            [
+                "cluster.resp.port=0", "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0",
+                $"cluster.archive.url=\"{_folder.Path}/archive\"",
+            ];
+            _host = new NodeHost(SettingsLoader.Load([], settings, $"{_folder.Path}/data"), TextWriter.Null, NullLoggerFactory.Instance);
+            await _host.StartAsync();
+            Admin.BaseAddress = App.BaseAddress = new($"http://{(await _host.Ready.WaitAsync(TimeSpan.FromSeconds(60))).Http}/api/");
+            App.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("app:sesame"u8));
+            await RunAsync(Admin, 0, "ACL SETUSER app on >sesame http:view ~app:* %R~read:* +@all -client -hscan");
+        }
+
+        public async Task DisposeAsync()
+        {
+            Admin.Dispose();
+            App.Dispose();
+            await _host.DisposeAsync();
+            _folder.Dispose();
+        }
+
+        public void WaitForArchive(int database)
+        {
+            var (backend, shard) = (_host.Backend!, Databases.OnlyShardOf(database, 3)!.Value);
+            long end = backend.Directory[shard].AppendedLsn;
+            Assert.True(SpinWait.SpinUntil(
+                () => backend.Archive!.Report.Shards.Any(one => one.Shard == shard && one.Archived.Value >= end),
+                TimeSpan.FromSeconds(60)));
+        }
+    }
+
+    [Fact]
+    public void Any_bytes_become_visible_text_and_come_back()
+    {
+        var random = new Random(1);
+        byte[] alphabet = [.. "\\\\xn0a\n\e é\u202e😀"u8, 0, 255];
+        for (int i = 0; i < 5000; i++)
+        {
+            byte[] bytes = random.GetItems(alphabet, random.Next(12));
+            Assert.DoesNotMatch(@"[\p{Cc}\p{Cf}]", ByteText.Of(bytes));
+            Assert.Equal(bytes, ByteText.Parse(ByteText.Of(bytes)));
+        }
+    }
+
+    [Fact]
+    public async Task Every_file_is_embedded_and_comes_with_the_policy()
+    {
+        foreach (string file in Directory.GetFiles(Repository.Path("src", "Cluster.Server", "Console")))
+        {
+            using var response =
+                await node.Admin.GetAsync(Path.GetFileName(file) is not "index.html" and var name ? $"/console/{name}" : "/");
+            Assert.Equal(await File.ReadAllTextAsync(file), await response.Content.ReadAsStringAsync());
+            Assert.StartsWith("default-src 'none'", response.Headers.GetValues("Content-Security-Policy").Single());
+        }
+    }
+
+    [Theory]
+    [InlineData("RESET")]
+    [InlineData("multi")]
+    [InlineData("WATCH app:ran")]
+    [InlineData("SELECT 2")]
+    [InlineData("\"\\x41UTH\" default x")]
+    [InlineData("hello 2 auth default x")]
+    [InlineData("SUBSCRIBE a b")]
+    [InlineData("GET \"open")]
+    [InlineData(" ")]
+    public async Task A_request_with_an_unfit_command_runs_nothing(string line)
+    {
+        using var response = await PostAsync(node.App, 0, "SET app:ran 1", line);
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        Assert.Equal("nil", (await RunAsync(node.App, 0, "GET app:ran"))[0].Type);
+    }
+
+    [Fact]
+    public async Task Long_and_deep_replies_are_cut_and_the_next_one_is_whole()
+    {
+        var replies = await RunAsync(node.Admin, 1, "SETRANGE long 999999 x", "GET long",
+            "EVAL 'local t = {} for i = 1, 50 do t = {t} end return t' 0",
+            "EVAL 'local t = {} for i = 1, 50000 do t[i] = {i, \"x\"} end return t' 0", "ECHO end");
+        Assert.Equal(1_000_000 - ReplyReader.StringBytesMax, replies[1].Omitted);
+        Assert.Equal(50_000, replies[3].Items!.Length + replies[3].Omitted);
+        Assert.Equal("end", replies[4].Text);
+    }
+
+    [Theory]
+    [InlineData("list", "'rpush', k, i")]
+    [InlineData("set", "'sadd', k, i")]
+    [InlineData("hash", "'hset', k, i, 'v'")]
+    [InlineData("zset", "'zadd', k, 1, i")]
+    [InlineData("stream", "'xadd', k, i, 'f', 'v'")]
+    public async Task The_parts_of_a_value_have_every_element(string type, string call)
+    {
+        await RunAsync(node.Admin, 2, $"EVAL \"local k = KEYS[1] for i = 1, 500 do redis.call({call}) end\" 1 {type}");
+        var seen = new List<string>();
+        for (string? more = ""; more is not null;)
+        {
+            var part = await GetAsync<ValueDocument>(node.Admin, $"keys/value?db=2&key={type}{more}");
+            seen.AddRange(part.Rows.Select(row => row[0]));
+            more = part.Next is null ? null : $"&cursor={part.Next}";
+        }
+
+        Assert.Equal((500, 500), (seen.Count, seen.Distinct().Count()));
+        Assert.Equal([new(type, type)], (await GetAsync<KeyListDocument>(node.Admin, $"keys?db=2&type={type}")).Keys);
+    }
+
+    [Fact]
+    public async Task Key_patterns_hold_on_every_route()
+    {
+        await RunAsync(node.Admin, 3, "CONFIG SET slowlog-log-slower-than 0");
+        await RunAsync(node.Admin, 3, "MSET secret 1 secret:gone 1 app:1 1 app:gone 1", "HSET app:hash f v", "DEL secret:gone app:gone");
+        await RunAsync(node.Admin, 3, "CONFIG SET slowlog-log-slower-than -1");
+        node.WaitForArchive(3);
+        for (int i = 0; i < 20; i++) await RunAsync(node.Admin, 3, [.. Enumerable.Repeat("GET secret", 100)]);
+        Assert.Contains((await GetAsync<LoadDocument>(node.Admin, "load")).Nodes[0].HotKeys, hot => hot is { Key: "secret", Database: 3 });
+        foreach (string route in new[] { "load", "load?view=local", "load/large-keys?view=local", "keys?db=3", "archive/changes?db=3" })
+        {
+            Assert.Contains("secret", await node.Admin.GetStringAsync(route));
+            Assert.DoesNotContain("secret", await node.App.GetStringAsync(route));
+        }
+
+        Assert.Null((await GetAsync<LoadDocument>(node.App, "load")).Nodes[0].Clients);
+        Assert.StartsWith("NOPERM", (await RunAsync(node.App, 3, "GET secret"))[0].Text);
+        long lsn = (await GetAsync<KeyChangesDocument>(node.App, "archive/changes?db=3")).Changes.Single().Lsn;
+        string[] denied = ["keys/value?key=secret", "archive/changes?key=secret", "archive/value?key=secret", "archive/value?key=app:hash"];
+        foreach (string route in denied)
+            Assert.Equal(HttpStatusCode.Forbidden, (await node.App.GetAsync($"{route}&db=3&lsn={lsn}")).StatusCode);
+        Assert.Equal(HttpStatusCode.Forbidden, (await node.App.PostAsync($"archive/restore-key?key=read:1&lsn={lsn}", null)).StatusCode);
+    }
+
+    [Theory]
+    [InlineData(4, "SETRANGE app:k 299999 x", 300_000)]
+    [InlineData(5, "EVAL \"for i = 1, 5000 do redis.call('rpush', KEYS[1], i) end\" 1 app:k", 5000)]
+    public async Task A_large_key_comes_back_whole_and_replaces_only_on_request(int database, string create, long length)
+    {
+        await RunAsync(node.App, database, create, "EXPIRE app:k 5000");
+        await RunAsync(node.App, database, "FLUSHDB");
+        await RunAsync(node.App, database, "SET app:k newer");
+        node.WaitForArchive(database);
+        string key = $"db={database}&key=app:k";
+        var changes = (await GetAsync<KeyChangesDocument>(node.App, $"archive/changes?{key}")).Changes;
+        Assert.Equal(["set", "flushdb", "set"], changes.Take(3).Select(change => change.Change));
+        Assert.Empty((await GetAsync<KeyChangesDocument>(node.App, $"archive/changes?{key}&until=1000")).Changes);
+        string version = $"{key}&lsn={changes[1].Lsn - 1}";
+        var past = await GetAsync<ValueDocument>(node.App, $"archive/value?{version}");
+
+        Assert.Equal(HttpStatusCode.Conflict, (await node.App.PostAsync($"archive/restore-key?{version}", null)).StatusCode);
+        Assert.Equal("newer", (await RunAsync(node.App, database, "GET app:k"))[0].Text);
+        Assert.Equal(HttpStatusCode.OK, (await node.App.PostAsync($"archive/restore-key?{version}&replace=true", null)).StatusCode);
+        var now = await GetAsync<ValueDocument>(node.App, $"keys/value?{key}");
+        Assert.Equal((length, length), (past.Length, now.Length));
+        Assert.Equal(past.Rows, now.Rows);
+        Assert.InRange(now.TtlMs!.Value, 4_000_000, 5_001_000);
+        Assert.Equal("1", (await RunAsync(node.App, database, "DBSIZE"))[0].Text);
+    }
+
+    [Fact]
+    public async Task A_hash_comes_back_with_the_expiry_of_its_fields()
+    {
+        await RunAsync(node.Admin, 6, "HSET h f v", "HEXPIRE h 5000 FIELDS 1 f");
+        await RunAsync(node.Admin, 6, "DEL h");
+        node.WaitForArchive(6);
+        long lsn = (await GetAsync<KeyChangesDocument>(node.Admin, "archive/changes?db=6")).Changes.Single().Lsn - 1;
+        Assert.Equal([["f", "v"]], (await GetAsync<ValueDocument>(node.Admin, $"archive/value?db=6&key=h&lsn={lsn}")).Rows);
+        await ReadAsync<CommandReply>(await node.Admin.PostAsync($"archive/restore-key?db=6&key=h&lsn={lsn}", null));
+        Assert.InRange((await RunAsync(node.Admin, 6, "HTTL h FIELDS 1 f"))[0].Items![0].ToNumber(), 4000, 5001);
+    }
+
+    [Fact]
+    public async Task An_anonymous_caller_gives_no_order_that_the_client_port_would_refuse()
+    {
+        await RunAsync(node.App, 0, "ACL SETUSER default >locked");
+        using var locked = await node.Admin.PostAsync("drain?node=node-1", null);
+        await RunAsync(node.App, 0, "ACL SETUSER default nopass");
+        using var open = await node.Admin.PostAsync("drain?node=node-1", null);
+        Assert.Equal(HttpStatusCode.Unauthorized, locked.StatusCode);
+        Assert.Contains("only node", await open.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task Top_prints_the_overview_once()
+    {
+        var output = new StringWriter();
+        Assert.Equal(0, await ClusterProgram.RunAsync(["top", "--once", "--http", node.Admin.BaseAddress!.Authority], output, output));
+        Assert.Matches(@"(?s)One node holds the only copy.*\nnode-1 +\w+ +3/3 .*\n2 +node-1 ", output.ToString());
+    }
+
+    private static async Task<T> GetAsync<T>(HttpClient client, string route) => await ReadAsync<T>(await client.GetAsync(route));
+
+    private static Task<HttpResponseMessage> PostAsync(HttpClient client, int database, params string[] commands) =>
+        client.PostAsJsonAsync($"commands?db={database}", new CommandsRequest(commands));
+
+    private static async Task<CommandReply[]> RunAsync(HttpClient client, int database, params string[] commands) =>
+        (await ReadAsync<CommandsDocument>(await PostAsync(client, database, commands))).Replies;
+
+    private static async Task<T> ReadAsync<T>(HttpResponseMessage response)
+    {
+        Assert.True(response.IsSuccessStatusCode, $"{response.StatusCode}: {await response.Content.ReadAsStringAsync()}");
+        return ApiJson.Read<T>(await response.Content.ReadAsByteArrayAsync());
+    }
+}

@@ -1,0 +1,87 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Http;
+using Xunit;
+
+namespace Cluster.Node.Tests.Http;
+
+public sealed class OverviewTests
+{
+    private static readonly Guid[] Ids = [.. Enumerable.Range(1, 5).Select(number => new Guid(number, 0, 0, new byte[8]))];
+
+    [Theory]
+    [InlineData("L", "healthy", 0)]
+    [InlineData("LF", "healthy", 0)]
+    [InlineData("LFF", "healthy", 1)]
+    [InlineData("LFFFF", "healthy", 2)]
+    [InlineData("LFn", "healthy", 0)]
+    [InlineData("LFF LFc", "degraded", 0)]
+    [InlineData("Lcc", "degraded", 0)]
+    [InlineData("LFFFx", "degraded", 1)]
+    [InlineData("Lxx", "unavailable", -1)]
+    [InlineData("LFF xFF", "unavailable", -1)]
+    public void The_weakest_shard_decides_the_health_and_the_failures_to_spare(string shards, string health, int spare)
+    {
+        var overview = OverviewOf(ViewOf(shards));
+        Assert.Equal((health, spare), (overview.Health, overview.Spare));
+    }
+
+    [Fact]
+    public void Changes_between_views_become_one_event_for_all_their_shards()
+    {
+        var events = new ClusterEvents();
+        events.Observe(ViewOf("LFF LFF"), new HashSet<Guid>(), DateTime.UnixEpoch);
+        events.Observe(ViewOf("xLF xLF"), new HashSet<Guid> { Ids[0] }, DateTime.UnixEpoch);
+        events.Observe(ViewOf("FFL FLFn"), new HashSet<Guid>(), DateTime.UnixEpoch);
+        Assert.Equal(
+            [
+                "lost n0 is unreachable", "leader shards 0, 1: n1 took over from n0", "node n0 is back",
+                "leader shard 0: n2 took over from n1", "move shard 1: replica added on n3",
+            ],
+            events.Recent.Reverse().Select(happened => $"{happened.Kind} {happened.Text}"));
+    }
+
+    [Theory]
+    [InlineData(0, 0, 0, null)]
+    [InlineData(0, 10, 0, 1.5)]
+    [InlineData(10, 10, 0, 1.0)]
+    [InlineData(1, 0, 9, 2.0)]
+    public void The_median_is_interpolated_within_its_bucket(long low, long high, long beyond, double? millis) =>
+        Assert.Equal(millis, NodeRecorder.QuantileMillis([1000, 2000], [low, high, beyond], 0.5));
+
+    [Theory]
+    [InlineData(80, 24)]
+    [InlineData(1, 1)]
+    public void Top_fits_the_terminal_and_passes_on_no_control_characters(int width, int height)
+    {
+        const string Hostile = "\e[2J\n\u009b\u202e";
+        var overview = OverviewOf(ViewOf(string.Join(' ', Enumerable.Repeat("LFF", 255).Append("LFx")), Hostile));
+        string[] lines = [.. new TopText(width, height, hasColours: false).Of(overview, warning: Hostile)];
+        Assert.InRange(lines.Length, 1, height);
+        Assert.All(lines, line => Assert.Matches($@"\A\P{{C}}{{0,{width}}}\z", line));
+        Assert.Equal(height > 1, lines.Any(line => line.StartsWith(@"255    \x1b[2J\n\xc2\x9b\xe2\x80\xae0", StringComparison.Ordinal)));
+    }
+
+    private static OverviewDocument OverviewOf(TopologyView view) =>
+        OverviewDocument.Of("n0", view, Ids.ToDictionary(id => id, id => new NodeOverview(id, [], null, [])));
+
+    /// <param name="shards">A word per shard and a letter per node: Leader, Follower, catching up, new learner, or x for down.</param>
+    private static TopologyView ViewOf(string shards, string name = "n")
+    {
+        var views = shards.Split(' ').Select((word, shard) =>
+            new ShardView(shard, 1, Ids[Math.Max(0, word.IndexOf('L'))], 0, [.. word.Select(ReplicaOf)]));
+        return new(1, [.. Ids.Select((id, i) => new NodeView(id, name + i, "", "", "", "", NodeStatus.Up))], [.. views])
+        {
+            Placement = new([.. Ids.Select(id => new NodePlacement(id, NodeDuty.Serving, 0, 0, 0))], 0, 0),
+        };
+
+        static ReplicaStatus ReplicaOf(char letter, int node) => new(
+            Ids[node], letter == 'n' ? ShardRole.Learner : ShardRole.Follower,
+            letter switch
+            {
+                'L' => ShardState.Leading, 'c' => ShardState.CatchingUp, 'x' => ShardState.Recovering, _ => ShardState.Replicating,
+            },
+            0, 0);
+    }
+}

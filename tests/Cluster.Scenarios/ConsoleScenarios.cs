@@ -1,0 +1,61 @@
+using Cluster.Scenarios.Clients;
+using Cluster.Scenarios.Harness;
+using Xunit;
+
+namespace Cluster.Scenarios;
+
+/// <summary>
+/// The console in Chromium. Each step is in Browser/steps.cjs, and fails if the page logs an error or axe finds something serious.
+/// They run alone, because other scenarios add network interfaces.
+/// </summary>
+[Trait("Tier", "2")]
+[Collection(nameof(Alone))]
+public sealed class ConsoleScenarios
+{
+    [Fact]
+    public async Task An_operator_reads_hostile_data_undoes_a_delete_and_watches_nodes_die()
+    {
+        using var archive = new Folder();
+        using var cluster = new ThreeNodes(
+            "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
+        using var browser = await OpenAsync(cluster);
+        await RunAsync(browser, "overview overview-3", "hostileText", "stores", "deleteKey");
+        await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
+        await RunAsync(browser, "bringBackByClicks", "administer", "otherOrigin", "signIn");
+
+        using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("CLUSTER", "TRANSFER", "1", "node-2")).IsOk);
+        await RunAsync(browser, "settled");
+        await cluster.All[1].Process!.KillAsync();
+        await RunAsync(browser, "killedLeader node-2");
+        await cluster.All[2].Process!.KillAsync();
+        await RunAsync(browser, "noQuorum");
+        await cluster.All[0].Process!.KillAsync();
+        await RunAsync(browser, "noContact");
+        await browser.FinishAsync();
+    }
+
+    [Fact]
+    public async Task Many_shards_many_keys_and_a_huge_value_make_small_replies_and_pages()
+    {
+        var (shards, keys) = Scale.Long ? (256, 1_000_000) : (12, 100_000);
+        using var cluster = new ThreeNodes($"cluster.shards={shards}", "cluster.write-timeout=30s");
+        using var browser = await OpenAsync(cluster);
+        for (int first = 0; first < keys; first += 100_000) await RunAsync(browser, $"fill {first}");
+        await RunAsync(browser, $"overview overview-{shards}", "largeData", "drainAndResume");
+        await browser.FinishAsync();
+    }
+
+    private static async Task<ChildProcess> OpenAsync(ThreeNodes cluster)
+    {
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        var (script, node) = (Path.Combine(AppContext.BaseDirectory, "Browser", "steps.cjs"), cluster.All[0]);
+        return new ChildProcess("node", script, $"http://127.0.0.1:{node.HttpPort}", $"{node.RespPort}");
+    }
+
+    private static async Task RunAsync(ChildProcess browser, params string[] steps)
+    {
+        foreach (string step in steps)
+            if (await browser.AskAsync(step) is not "ok" and var failure) Assert.Fail($"{step}: {failure}");
+    }
+}

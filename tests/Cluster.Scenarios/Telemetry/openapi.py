@@ -1,0 +1,75 @@
+"""Validates a node's OpenAPI document, then calls its operations and validates each request and reply against it."""
+import json
+import sys
+from http.client import HTTPConnection
+from urllib.parse import urlencode
+
+import jsonschema
+from openapi_spec_validator import validate
+
+names = {"slot": "s", "database": "app", "bucket": "b", "id": "1", "level": 0}
+headers = {"Authorization": "Bearer " + sys.argv[2], "Content-Type": "application/json"}
+
+def send(method, target, body=None):
+    connection = HTTPConnection("127.0.0.1", int(sys.argv[1]))
+    connection.request(method, target, None if body is None else json.dumps(body), headers)
+    return connection.getresponse()
+
+def check(value, media):
+    jsonschema.validate(value, media["schema"] | {"components": document["components"]})
+
+def call(name, body=None, status=200, **query):
+    method, path, operation = operations[name]
+    called.add(name)
+    declared = {one["name"]: one for one in operation["parameters"] if one["in"] == "query"}
+    assert {key for key, one in declared.items() if one["required"]} <= query.keys() <= declared.keys(), name
+    if body is not None:
+        check(body, operation["requestBody"]["content"]["application/json"])
+    reply = send(method.upper(), path.format(**names) + "?" + urlencode(query), body)
+    assert reply.status == status, (name, reply.status, reply.read())
+    described = operation["responses"].get(str(status), operation["responses"]["default"])
+    kind = reply.headers.get_content_type()
+    media = described["content"][kind]
+    value = json.loads(reply.readline() if "ndjson" in kind else reply.read()) if "json" in kind else reply.read().decode("latin-1")
+    check(value, media)
+    return value
+
+document = json.load(send("GET", "/api/openapi.json"))
+validate(document)
+operations = {one["operationId"]: (method, path, one) for path, item in document["paths"].items() for method, one in item.items()}
+called = set()
+
+call("createSlot", kind="consumer", **{"from": 1})
+call("advanceSlot", through=1)
+call("setSlotLimits", maxBytes=1 << 30)
+call("listSlots")
+call("listSlots", view="history")
+call("syncDatabase", lease=call("getDatabase")["lease"])
+names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
+call("deleteDatabase", status=409)
+call("createIndex", {"fields": "a", "unique": False, "sparse": True})
+call("putDocument", {"a": 1})
+call("postDocuments", [{"a": 2}])
+call("insertDocuments", {"documents": [{"a": 3}]})
+call("replaceDocument", {"id": 4, "document": {"a": 4}, "upsert": True})
+call("updateDocuments", {"filter": {"a": 4}, "update": {"a": 5}, "expect": 1})
+call("deleteDocuments", {"filter": {"a": 5}, "limit": 1})
+call("runTransaction", {"commands": [{"command": "insert", "documents": [{}]}]})
+call("dropIndex", {"fields": "a"})
+call("findDocumentsByUrl", filter='{"a": 1}', sort="-a", pick="a", local="true")
+call("runCommands", {"commands": ["SET k v", "MGET k"]})
+call("getValue", key="k")
+while not (archived := call("findKeyChanges", key="k")["changes"]):
+    pass
+call("getPastValue", key="k", lsn=archived[0]["lsn"])
+call("restoreKey", key="k", lsn=archived[0]["lsn"], replace="true")
+call("drainNode", node="one", status=400)
+call("endDrain", node="one")
+call("transferShard", shard=0, node="one")
+headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
+
+# All others need no arguments.
+last = ["deleteDocument", "deleteBucket", "dropSlot", "signOut"]
+for name in sorted(operations.keys() - called - set(last)) + last:
+    call(name, {} if "requestBody" in operations[name][2] else None)
+print("valid")

@@ -1,0 +1,128 @@
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Log;
+using Cluster.Storage.Repair;
+
+namespace Cluster.Simulation.Faults;
+
+/// <summary>
+/// Flips bits and zeroes blocks in the files of replicas, without telling them. A shard must survive all of it, so:
+/// <list type="bullet">
+/// <item>One replica at a time has a bad disk, on which anything that was synced may be hit. It may never open again.</item>
+/// <item>The others lose values of data files and single bits of segments, as long as one of them keeps those records intact.</item>
+/// </list>
+/// </summary>
+internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
+{
+    private const int SectorBytes = 512;
+
+    private readonly List<Hit> _hits = [];
+    private readonly HashSet<(SimulatedNode, string)> _files = [];
+
+    private sealed record Hit(ShardGroup Shard, SimulatedNode Node, Lsn First, Lsn Last);
+
+    public bool HasStruck { get; private set; }
+
+    /// <summary>Whether a folder that was hit fails the check of `cluster verify`.</summary>
+    public bool Remains(ShardGroup shard, SimulatedNode node)
+    {
+        if (!_hits.Exists(IsThere))
+            return false;
+        if (node.HasFolder(shard) && !LogVerifier.Verify(node.Disk.Files.Fork(), SimulatedDisk.FolderOf(shard)).Opens)
+            return true;
+        _hits.RemoveAll(IsThere);
+        return false;
+
+        bool IsThere(Hit hit) => (hit.Shard, hit.Node) == (shard, node);
+    }
+
+    /// <summary>A file that was hit has left the manifest. Keys point into it until its merge has ended.</summary>
+    public bool IsBeingReplaced(SimulatedNode node, ShardStore store, string path) => _files.Contains((node, path))
+        && store.MergeStatus.Running && store.Manifest?.Files.Any(file => path.EndsWith(file.Name, StringComparison.Ordinal)) == false;
+
+    /// <summary>Names the damaged folders of voters.</summary>
+    public string Describe() => string.Concat(world.Shards.SelectMany(
+        shard => shard.CommittedConfiguration.Voters.Select(voter => world.NodeOf(voter.Node)).Where(node => Remains(shard, node)),
+        static (shard, node) => $"; shard {shard.Id} is damaged on node {node.Index}"));
+
+    /// <summary>All voters of the shard must be intact. Returns the nodes that it has hit.</summary>
+    public List<SimulatedNode> Strike(ShardGroup shard)
+    {
+        var voters = shard.CommittedConfiguration.Voters.Select(voter => world.NodeOf(voter.Node)).ToArray();
+        var bad = random.Chance(0.5) ? shard.Leader!.Node : random.Pick(voters);
+        bool hitsOthers = random.Chance(0.6);
+        for (int count = (int)random.Between(1, 8); count > 0; count--)
+        {
+            var node = hitsOthers ? random.Pick(voters) : bad;
+            if (node.Find(shard) is { Core: not null } replica)
+                Strike(replica, node == bad, Array.FindAll(voters, other => other != node && other != bad));
+        }
+
+        return [.. _hits.Where(hit => hit.Shard == shard).Select(static hit => hit.Node).Distinct()];
+    }
+
+    private void Strike(SimulatedReplica replica, bool isBad, SimulatedNode[] keepers)
+    {
+        var (shard, node, files, store) = (replica.Shard, replica.Node, replica.Node.Disk.Files, replica.Local.Store);
+        string folder = SimulatedDisk.FolderOf(shard);
+        string path = $"{folder}/{random.Pick(files.ListFiles(folder).Order(StringComparer.Ordinal).ToArray())}";
+        byte[] bytes = files.ReadAll(path);
+        var (first, last, from, to) = (Lsn.None, Lsn.None, 0, bytes.Length);
+        if (Array.Find(store.Log.Segments, segment => segment.Path == path) is { } segment)
+        {
+            // Damage after the stored synced LSN looks like a torn write (docs/known-faults.md).
+            var synced = Lsn.Min(ShardStateFile.Peek(files, folder).Synced, store.CommitLsn);
+            (first, last, to) = (segment.First, segment.First - 1, SegmentHeader.Bytes);
+            while (to < bytes.Length && BatchHeader.TryRead(bytes.AsSpan(to), out var batch) && batch.Last <= synced
+                && batch.First == last.Next)
+                (last, to) = (batch.Last, Math.Min(bytes.Length, to + batch.Length));
+            if (last < first || (!isBad && IsHit(node)))
+                return;
+        }
+        else if (store.Manifest?.Files.FirstOrDefault(file => path.EndsWith(file.Name, StringComparison.Ordinal)) is { Bytes: > 0 } data)
+        {
+            (first, last) = (data.First, data.Last);
+            if (!isBad && DataSection.TryRead(bytes.AsSpan(DataFileHeader.Bytes), out var section))
+                (from, to) = (DataFileHeader.Bytes + section.ValuesStart, DataFileHeader.Bytes + section.Length);
+        }
+        else if (!isBad || Path.GetExtension(path) is not (SegmentName.HintSuffix or ".manifest"))
+        {
+            return;
+        }
+
+        // No hit may take the last good copy, neither its own nor that of an earlier one.
+        if (from >= to || !keepers.Any(keeper => !IsHit(keeper) && (last.IsNone || Holds(keeper)))
+            || (!isBad && _hits.Exists(other => other.Shard == shard && other.Node != node && other.First <= last && other.Last >= first)))
+            return;
+        _hits.Add(new Hit(shard, node, first, last));
+        HasStruck = true;
+        _files.Add((node, path));
+        Damage(node, path, from, to, mayZero: isBad || from > 0);
+
+        bool IsHit(SimulatedNode other) =>
+            _hits.Exists(hit => (hit.Shard, hit.Node) == (shard, other) && hit.First <= last && hit.Last >= first);
+
+        bool Holds(SimulatedNode other) =>
+            shard.Replicas[other.Index].Holds(replica.Checker.Log[last], other.SavedState(shard)!.Value.Incarnation);
+    }
+
+    private void Damage(SimulatedNode node, string path, int from, int to, bool mayZero)
+    {
+        int at = from + random.Below(to - from);
+        if (!mayZero || random.Chance(0.5))
+        {
+            world.Coverage.BitsFlipped++;
+            world.Trace(node, $"a bit of byte {at} flips in {path}");
+            node.Disk.Files.FlipBit(path, at * 8L + random.Below(8));
+            return;
+        }
+
+        int block = random.Chance(0.7) ? SectorBytes : 8 * SectorBytes;
+        (from, to) = (Math.Max(from, at / block * block), Math.Min(to, (at / block + 1) * block));
+        world.Coverage.BlocksZeroed++;
+        world.Trace(node, $"bytes {from} to {to} become zero in {path}");
+        node.Disk.Files.Zero(path, from, to - from);
+    }
+}

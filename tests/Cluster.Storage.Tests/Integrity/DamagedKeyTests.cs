@@ -1,0 +1,41 @@
+using System.Text;
+using Cluster.Storage.Keys;
+using Xunit;
+using static Cluster.Storage.Tests.Integrity.DamageTests;
+
+namespace Cluster.Storage.Tests.Integrity;
+
+/// <summary>Damage to the header or key of an operation.</summary>
+public sealed class DamagedKeyTests
+{
+    [Theory]
+    [InlineData(3)]
+    [InlineData(16)]
+    public void A_replica_alone_restores_the_database_of_a_value_in_a_section(int space)
+    {
+        using var replica = Filled(1, Segment);
+        var (keys, term) = (new SpaceKeys(), replica.Store.Terms.Last.Term);
+        replica.Store.AppendFlushDatabase(term, 1, default, database: 3, space);
+        for (var i = 0; i < 40; i++)
+            replica.Store.AppendPut(term, 1, default, keys.Of(space, [(byte)i]), Encoding.ASCII.GetBytes(ValueOf(5000 + i)));
+        Fill(replica, from: 1000);
+        replica.Merge();
+
+        var (path, value) = replica.Find(ValueOf(5020), Data);
+        replica.Files.Zero(path, value - 1 - SpaceKeys.HeaderBytes - KeyOperationFormat.HeaderBytes(false), 6);
+
+        RepairAll(replica);
+    }
+
+    [Fact]
+    public void A_name_that_is_lost_with_its_value_comes_from_the_hint()
+    {
+        using var replica = Filled(1, Segment);
+        replica.Destroy("key-20", Segment);
+        replica.Run(seconds: 11);
+
+        replica.SalvageFrom();
+
+        Assert.Contains("\"key-20\"", Assert.Single(replica.Damage.Ranges).Loss);
+    }
+}

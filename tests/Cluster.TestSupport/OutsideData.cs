@@ -1,0 +1,10 @@
+namespace Cluster.TestSupport;
+
+/// <summary>The test sets of other projects, for the second tier. tests/fixtures/SOURCES.md says where they come from.</summary>
+public static class OutsideData
+{
+    public static string PathOf(string name) => Path.Combine(
+        Environment.GetEnvironmentVariable("CLUSTER_TEST_DATA")
+            ?? throw new InvalidOperationException($"set CLUSTER_TEST_DATA to the folder that holds {name} (docs/testing.md)"),
+        name);
+}

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.SignalR;
@@ -8,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Applications;
 
 /// <summary>One web server sends to a client of another, so every message crosses the backplane.</summary>
-internal sealed class SignalRApplication(IHubContext<ChatHub> sender, string client) : IApplication
+internal sealed class SignalRApplication(IHubContext<ChatHub> sender, string client, ChannelReader<string> probes) : IApplication
 {
     public static async Task<IApplication> StartAsync(string writer, string reader)
     {
@@ -16,9 +17,11 @@ internal sealed class SignalRApplication(IHubContext<ChatHub> sender, string cli
         var client = new HubConnectionBuilder().WithUrl($"{second.Urls.Single()}/chat").Build();
         client.On<int>("item", Report.Delivered);
         client.On("double", (int number) => 2 * number);
+        var probes = Channel.CreateUnbounded<string>();
+        client.On<string>("probe", probe => { probes.Writer.TryWrite(probe); });
         await client.StartAsync();
         await client.InvokeAsync(nameof(ChatHub.Join), "room");
-        return new SignalRApplication(first.Services.GetRequiredService<IHubContext<ChatHub>>(), client.ConnectionId!);
+        return new SignalRApplication(first.Services.GetRequiredService<IHubContext<ChatHub>>(), client.ConnectionId!, probes);
     }
 
     public Task PutAsync(int item) => (item % 3) switch
@@ -35,6 +38,16 @@ internal sealed class SignalRApplication(IHubContext<ChatHub> sender, string cli
         await sender.Groups.AddToGroupAsync(client, $"tour:{tour}").WaitAsync(limit.Token);
         await sender.Groups.RemoveFromGroupAsync(client, $"tour:{tour}").WaitAsync(limit.Token);
         Report.Expect("a client's result", 2 * tour, await sender.Clients.Client(client).InvokeAsync<int>("double", tour, limit.Token));
+
+        // A cluster client spreads its channels over the nodes, so each comes back at its own time after a failure.
+        await ReachesAsync(sender.Clients.All, $"all:{tour}", limit.Token);
+        await ReachesAsync(sender.Clients.Group("room"), $"room:{tour}", limit.Token);
+    }
+
+    private async Task ReachesAsync(IClientProxy receivers, string probe, CancellationToken limit)
+    {
+        await receivers.SendAsync("probe", probe, limit);
+        await probes.ReadAllAsync(limit).ContainsAsync(probe, cancellationToken: limit);
     }
 
     private static async Task<WebApplication> ServeAsync(string address)

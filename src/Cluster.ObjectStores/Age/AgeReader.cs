@@ -40,20 +40,7 @@ public sealed class AgeReader : ForwardStream
         var end = 0;
         try
         {
-            var header = new AgeHeaderParser(Next);
-            header.Parse();
-            var fileKey = FindKey(header, identities);
-            if (!CryptographicOperations.FixedTimeEquals(AgeHeader.Mac(fileKey, header.Text), header.Mac))
-                throw new AgeException(AgeProblem.Authentication, "MAC mismatch: the header was modified");
-            var nonce = new byte[AgePayload.NonceBytes];
-            for (var i = 0; i < nonce.Length; i++)
-            {
-                var next = Next();
-                nonce[i] = next >= 0 ? (byte)next : throw new AgeException(AgeProblem.Header, "the file is truncated after its header");
-            }
-
-            var cipher = AgeHeader.PayloadCipher(fileKey, nonce);
-            CryptographicOperations.ZeroMemory(fileKey);
+            var cipher = ReadHeader(Next, identities);
             return new AgeReader(source, cipher, input, start, end);
         }
         catch
@@ -82,6 +69,26 @@ public sealed class AgeReader : ForwardStream
         _plain.AsSpan(_start, count).CopyTo(buffer);
         _start += count;
         return count;
+    }
+
+    /// <summary>Consumes everything before the first chunk, and returns the cipher of the chunks.</summary>
+    internal static ChaCha20Poly1305 ReadHeader(Func<int> nextByte, IReadOnlyList<AgeIdentity> identities)
+    {
+        var header = new AgeHeaderParser(nextByte);
+        header.Parse();
+        var fileKey = FindKey(header, identities);
+        if (!CryptographicOperations.FixedTimeEquals(AgeHeader.Mac(fileKey, header.Text), header.Mac))
+            throw new AgeException(AgeProblem.Authentication, "MAC mismatch: the header was modified");
+        var nonce = new byte[AgePayload.NonceBytes];
+        for (var i = 0; i < nonce.Length; i++)
+        {
+            var next = nextByte();
+            nonce[i] = next >= 0 ? (byte)next : throw new AgeException(AgeProblem.Header, "the file is truncated after its header");
+        }
+
+        var cipher = AgeHeader.PayloadCipher(fileKey, nonce);
+        CryptographicOperations.ZeroMemory(fileKey);
+        return cipher;
     }
 
     protected override void Dispose(bool disposing)

@@ -135,10 +135,15 @@ public sealed class FolderObjectStore : IObjectStore
         return Task.Run(() => Guard("find", name, () => Find(name)), cancellation);
     }
 
-    public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default) =>
+        ListAfterAsync(prefix, "", cancellation);
+
+    public async IAsyncEnumerable<StoredObject> ListAfterAsync(
+        string prefix, string after, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         ObjectName.CheckPrefix(prefix);
-        var found = await Task.Run(() => Guard("list", prefix, () => List(prefix, cancellation)), cancellation).ConfigureAwait(false);
+        var found = await Task.Run(() => Guard("list", prefix, () => List(prefix, after, cancellation)), cancellation)
+            .ConfigureAwait(false);
         foreach (var item in found)
             yield return item;
     }
@@ -315,7 +320,7 @@ public sealed class FolderObjectStore : IObjectStore
         }
     }
 
-    private List<StoredObject> List(string prefix, CancellationToken cancellation)
+    private List<StoredObject> List(string prefix, string after, CancellationToken cancellation)
     {
         var found = new List<StoredObject>();
         var slash = prefix.LastIndexOf('/');
@@ -334,7 +339,8 @@ public sealed class FolderObjectStore : IObjectStore
                     continue;
                 if (entry is FileInfo file)
                 {
-                    if (full.StartsWith(prefix, StringComparison.Ordinal) && LengthOf(file) is { } length)
+                    if (full.StartsWith(prefix, StringComparison.Ordinal) && string.CompareOrdinal(full, after) > 0
+                        && LengthOf(file) is { } length)
                         found.Add(new StoredObject(full, length, null) { Modified = file.LastWriteTimeUtc });
                 }
                 else if (full.StartsWith(prefix, StringComparison.Ordinal) || prefix.StartsWith(full, StringComparison.Ordinal))

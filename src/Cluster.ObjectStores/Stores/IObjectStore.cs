@@ -35,6 +35,12 @@ public interface IObjectStore : IAsyncDisposable
     Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default);
 
     /// <summary>
+    /// Downloads <paramref name="count"/> bytes (at least one), or fewer if the object ends before. Override this to request only those.
+    /// </summary>
+    async Task<ObjectDownload> OpenRangeAsync(string name, long offset, long count, CancellationToken cancellation = default) =>
+        (await OpenAsync(name, offset, cancellation).ConfigureAwait(false)).Take(count);
+
+    /// <summary>
     /// The object's path, whether or not it exists, if the store is a local folder; otherwise null. Lets readers avoid a copy.
     /// </summary>
     string? LocalPath(string name) => null;
@@ -44,6 +50,10 @@ public interface IObjectStore : IAsyncDisposable
 
     /// <summary>Lists all objects whose names start with <paramref name="prefix"/>. The order depends on the server.</summary>
     IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default);
+
+    /// <summary>Lists only the names that sort after <paramref name="after"/>. Override this to let the server skip the others.</summary>
+    IAsyncEnumerable<StoredObject> ListAfterAsync(string prefix, string after, CancellationToken cancellation = default) =>
+        ListAsync(prefix, cancellation).Where(item => string.CompareOrdinal(item.Name, after) > 0);
 
     /// <summary>Does nothing if the object is missing.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation = default);

@@ -3,6 +3,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// <summary>A download in progress. Disposing it ends the transfer.</summary>
 public sealed class ObjectDownload : IAsyncDisposable
 {
+    private readonly string _name;
     private readonly IDisposable? _owner;
 
     /// <param name="content">The object from the requested offset to its end.</param>
@@ -13,7 +14,7 @@ public sealed class ObjectDownload : IAsyncDisposable
         Content = new ExactStream(name, content, length);
         Length = length;
         Tag = tag;
-        _owner = owner;
+        (_name, _owner) = (name, owner);
     }
 
     /// <summary>Gives exactly <see cref="Length"/> bytes or throws <see cref="ObjectStoreException"/>.</summary>
@@ -28,6 +29,9 @@ public sealed class ObjectDownload : IAsyncDisposable
         await Content.DisposeAsync().ConfigureAwait(false);
         _owner?.Dispose();
     }
+
+    /// <summary>The first bytes of this download, which the result takes over.</summary>
+    internal ObjectDownload Take(long count) => count >= Length ? this : new(_name, Content, count, Tag, _owner);
 }
 
 /// <summary>

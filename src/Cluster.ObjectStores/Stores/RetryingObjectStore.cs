@@ -48,12 +48,19 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
     public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default) =>
         RunAsync("open", name, (token, _) => inner.OpenAsync(name, offset, token), cancellation);
 
+    public Task<ObjectDownload> OpenRangeAsync(string name, long offset, long count, CancellationToken cancellation = default) =>
+        RunAsync("open", name, (token, _) => inner.OpenRangeAsync(name, offset, count, token), cancellation);
+
     public string? LocalPath(string name) => inner.LocalPath(name);
 
     public Task<StoredObject?> FindAsync(string name, CancellationToken cancellation = default) =>
         RunAsync("find", name, (token, _) => inner.FindAsync(name, token), cancellation);
 
-    public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default) =>
+        ListAfterAsync(prefix, "", cancellation);
+
+    public async IAsyncEnumerable<StoredObject> ListAfterAsync(
+        string prefix, string after, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         // Restart an interrupted listing, because a partial one would be misleading.
         var found = await RunAsync(
@@ -62,7 +69,8 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             async (token, limit) =>
             {
                 var items = new List<StoredObject>();
-                await foreach (var item in inner.ListAsync(prefix, token).ConfigureAwait(false))
+                var listing = after.Length == 0 ? inner.ListAsync(prefix, token) : inner.ListAfterAsync(prefix, after, token);
+                await foreach (var item in listing.ConfigureAwait(false))
                 {
                     items.Add(item);
                     limit.CancelAfter(policy.AttemptTimeout);

@@ -83,7 +83,10 @@ public sealed class S3ObjectStore : IObjectStore
             cancellation);
     }
 
-    public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default)
+    public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default) =>
+        OpenRangeAsync(name, offset, long.MaxValue, cancellation);
+
+    public Task<ObjectDownload> OpenRangeAsync(string name, long offset, long count, CancellationToken cancellation = default)
     {
         CheckName("open", name);
         return S3Errors.GuardAsync(
@@ -92,8 +95,9 @@ public sealed class S3ObjectStore : IObjectStore
             async () =>
             {
                 var request = new GetObjectRequest { BucketName = _options.Bucket, Key = name };
-                if (offset > 0)
-                    request.ByteRange = new ByteRange(FormattableString.Invariant($"bytes={offset}-"));
+                long? last = count < long.MaxValue - offset ? offset + count - 1 : null;
+                if (offset > 0 || last is not null)
+                    request.ByteRange = new ByteRange(FormattableString.Invariant($"bytes={offset}-{last}"));
                 try
                 {
                     var response = await _connection.SendAsync(client => client.GetObjectAsync(request, cancellation), cancellation)
@@ -105,9 +109,10 @@ public sealed class S3ObjectStore : IObjectStore
                     }
 
                     var body = new IdleLimitStream(response.ResponseStream, _options.Retries, cancellation);
-                    return new ObjectDownload(name, body, response.ContentLength, response.Metadata[S3HttpHandler.TagHeader], response);
+                    return new ObjectDownload(name, body, response.ContentLength, response.Metadata[S3HttpHandler.TagHeader], response)
+                        .Take(count);
                 }
-                catch (AmazonS3Exception error) when (offset > 0 && S3Errors.IsEmptyRange(error))
+                catch (AmazonS3Exception error) when (S3Errors.IsEmptyRange(error))
                 {
                     var found = await FindAsync(name, cancellation).ConfigureAwait(false);
                     return found?.Bytes == offset
@@ -143,15 +148,19 @@ public sealed class S3ObjectStore : IObjectStore
             cancellation);
     }
 
-    public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default) =>
+        ListAfterAsync(prefix, "", cancellation);
+
+    public async IAsyncEnumerable<StoredObject> ListAfterAsync(
+        string prefix, string after, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         if (!_options.AllowsAnyName)
             ObjectName.CheckPrefix(prefix);
-        var request = new ListObjectsV2Request { BucketName = _options.Bucket, Prefix = prefix };
+        var request = new ListObjectsV2Request { BucketName = _options.Bucket, Prefix = prefix, StartAfter = after is "" ? null : after };
         while (true)
         {
             var page = await S3Errors.GuardAsync("list", prefix, PageAsync, cancellation).ConfigureAwait(false);
-            foreach (var item in page.S3Objects ?? [])
+            foreach (var item in (page.S3Objects ?? []).Where(item => string.CompareOrdinal(item.Key, after) > 0))
                 yield return new StoredObject(item.Key, item.Size ?? 0, null) { Modified = item.LastModified?.ToUniversalTime() };
             if (page.IsTruncated != true)
                 yield break;
@@ -160,7 +169,7 @@ public sealed class S3ObjectStore : IObjectStore
             if (page.NextContinuationToken is null || page.NextContinuationToken == request.ContinuationToken)
                 throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "list", prefix,
                     "the listing is incomplete, but the server sent no new continuation token");
-            request.ContinuationToken = page.NextContinuationToken;
+            (request.ContinuationToken, request.StartAfter) = (page.NextContinuationToken, null);
         }
 
         Task<ListObjectsV2Response> PageAsync() =>

@@ -40,17 +40,21 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
         return FolderObjectStore.Open(Address);
     }, cancellation).ConfigureAwait(false);
 
-    public override async Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation)
+    protected override async Task<List<StoredObject>> ListObjectsAsync(string folder, string after, CancellationToken cancellation)
     {
         RejectFile();
         List<StoredObject> found = [];
         if (!FolderObjectStore.Guard("list", Address, () => _files.FolderExists(Path.Combine(Address, folder)))) return found;
 
         // ToListAsync would load an assembly of 1 MB.
-        await foreach (var item in FolderObjectStore.OpenForReading(Address).ListAsync(folder, cancellation).ConfigureAwait(false))
+        var listing = FolderObjectStore.OpenForReading(Address).ListAfterAsync(folder, after, cancellation);
+        await foreach (var item in listing.ConfigureAwait(false))
             found.Add(item);
         return found;
     }
+
+    protected override IReplicaFile OpenObjectForRanges(LtxFileInfo file, CancellationToken cancellation) =>
+        new LocalReplicaFile(NameOf(file), OpenObject(NameOf(file), cancellation));
 
     protected override string FolderOf(int level) => $"ltx/{level}/";
 

@@ -1,3 +1,4 @@
+using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;
@@ -23,8 +24,20 @@ public interface IReplicaStore : IAsyncDisposable
     /// <summary>The files of a level, sorted by first TXID and then by last TXID.</summary>
     Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default);
 
+    /// <summary>Only the files whose first TXID is at least <paramref name="from"/>. Override this to avoid listing the others.</summary>
+    async Task<IReadOnlyList<LtxFileInfo>> ListFromAsync(int level, TxId from, CancellationToken cancellation = default) =>
+        [.. (await ListAsync(level, cancellation).ConfigureAwait(false)).Where(file => file.MinTxId >= from)];
+
     /// <summary>The decrypted file, for sequential blocking reads. A missing file throws with the problem NotFound.</summary>
     Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation = default);
+
+    /// <summary>A listed file, for reads at any offset. Unless this is overridden, it makes a temporary copy of the whole file.</summary>
+    async Task<IReplicaFile> OpenForRangesAsync(LtxFileInfo file, CancellationToken cancellation = default)
+    {
+        var content = await OpenAsync(file, cancellation).ConfigureAwait(false);
+        return await WorkerPool.Shared.RunAsync(() => LocalReplicaFile.CopyOf(file, content, cancellation), CancellationToken.None)
+            .ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Creates or replaces a file atomically and durably. <paramref name="write"/> is called once and may block.

@@ -37,11 +37,14 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
             await RecordRecipientsAsync(fingerprint, mayChange: CanRead || files.Count == 0, cancellation).ConfigureAwait(false);
     }
 
-    public async Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default)
+    public Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default) =>
+        ListFromAsync(level, TxId.Zero, cancellation);
+
+    public async Task<IReadOnlyList<LtxFileInfo>> ListFromAsync(int level, TxId from, CancellationToken cancellation = default)
     {
         var folder = FolderOf(level);
         var files = new List<LtxFileInfo>();
-        foreach (var item in await ListObjectsAsync(folder, cancellation).ConfigureAwait(false))
+        foreach (var item in await ListObjectsAsync(folder, from == TxId.Zero ? "" : folder + from, cancellation).ConfigureAwait(false))
         {
             if (LtxFormat.TryParseFileName(item.Name.AsSpan(folder.Length), out var min, out var max))
                 files.Add(new LtxFileInfo(level, min, max, item.Bytes, item.Modified ?? DateTimeOffset.UtcNow));
@@ -55,6 +58,11 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
 
     public Task<Stream> OpenAsync(string name, CancellationToken cancellation) =>
         WorkerPool.Shared.RunAsync(() => keys.Decrypt(OpenObject(name, cancellation)), cancellation);
+
+    public Task<IReplicaFile> OpenForRangesAsync(LtxFileInfo file, CancellationToken cancellation = default) => WorkerPool.Shared.RunAsync(
+        () => keys.TryDecrypt(OpenObjectForRanges(file, cancellation), cancellation)
+            ?? LocalReplicaFile.CopyOf(file, keys.Decrypt(OpenObject(NameOf(file), cancellation)), cancellation),
+        cancellation);
 
     public async Task<LtxFileInfo> WriteAsync(
         int level, TxId min, TxId max, DateTimeOffset timestamp, Action<Stream> write, CancellationToken cancellation = default)
@@ -70,7 +78,7 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
         var put = await PutAsync(file, target => keys.Encrypt(target, write), replace: false, cancellation).ConfigureAwait(false);
         if (put.Written)
             return file with { Bytes = put.Bytes };
-        var level = await ListAsync(file.Level, cancellation).ConfigureAwait(false);
+        var level = await ListFromAsync(file.Level, file.MinTxId, cancellation).ConfigureAwait(false);
         var same = level.FirstOrDefault(other => (other.MinTxId, other.MaxTxId, other.Bytes) == (file.MinTxId, file.MaxTxId, put.Bytes));
         return same is not null && await GetTimestampAsync(same, cancellation).ConfigureAwait(false) == file.CreatedAt
             ? same
@@ -93,13 +101,18 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
     /// <summary>The underlying store, probed for conditional writes. It belongs to this object.</summary>
     public abstract Task<IObjectStore> ConnectAsync(CancellationToken cancellation);
 
-    public abstract Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation);
+    public Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation) =>
+        ListObjectsAsync(folder, "", cancellation);
+
+    protected abstract Task<List<StoredObject>> ListObjectsAsync(string folder, string after, CancellationToken cancellation);
 
     /// <summary>With a final slash.</summary>
     protected abstract string FolderOf(int level);
 
     /// <summary>The bytes as they are stored. Blocks.</summary>
     protected abstract Stream OpenObject(string name, CancellationToken cancellation);
+
+    protected abstract IReplicaFile OpenObjectForRanges(LtxFileInfo file, CancellationToken cancellation);
 
     protected abstract Task<(bool Written, long Bytes)> PutAsync(
         LtxFileInfo file, Action<Stream> write, bool replace, CancellationToken cancellation);

@@ -28,6 +28,10 @@ internal sealed class ReplicaKeys
 
     public string? Fingerprint => Encrypts ? AgeRecipient.Fingerprint(_recipients) : null;
 
+    private AgeIdentity[] Identities => _identities.Length > 0
+        ? _identities
+        : throw new AgeException(AgeProblem.NoMatch, "the replica is encrypted, and no identity is configured");
+
     public static bool IsEncrypted(Stream stored) => new PeekedStream(stored).IsEncrypted;
 
     public void Encrypt(Stream target, Action<Stream> write)
@@ -45,14 +49,31 @@ internal sealed class ReplicaKeys
             var peeked = new PeekedStream(stored);
             if (!peeked.IsEncrypted)
                 return new OwningStream(peeked, stored);
-            if (_identities.Length == 0)
-                throw new AgeException(AgeProblem.NoMatch, "the replica is encrypted, and no identity is configured");
-            return new OwningStream(AgeReader.Open(peeked.IsArmored ? new AgeArmorReader(peeked) : peeked, _identities), stored);
+            return new OwningStream(AgeReader.Open(peeked.IsArmored ? new AgeArmorReader(peeked) : peeked, Identities), stored);
         }
         catch
         {
             stored.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Takes ownership of the file. Null for the text form of age, in which chunks have no fixed offsets.</summary>
+    public IReplicaFile? TryDecrypt(IReplicaFile stored, CancellationToken cancellation)
+    {
+        IReplicaFile? content = null;
+        try
+        {
+            var magic = new byte[Math.Min(stored.Length, 4)];
+            stored.Read(0, magic, cancellation);
+            using var peeked = new PeekedStream(new MemoryStream(magic));
+            if (!peeked.IsArmored)
+                content = peeked.IsEncrypted ? new EncryptedReplicaFile(stored, Identities, cancellation) : stored;
+            return content;
+        }
+        finally
+        {
+            if (content is null) stored.Dispose();
         }
     }
 

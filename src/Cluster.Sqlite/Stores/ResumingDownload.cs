@@ -4,11 +4,13 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Sqlite;
 
 /// <summary>An object as a blocking stream. A broken connection is reopened at the same offset, underneath any decryption.</summary>
-internal sealed class ResumingDownload(IObjectStore store, string name, RetryPolicy retries, CancellationToken cancellation) : ForwardStream
+internal sealed class ResumingDownload(
+    IObjectStore store, string name, RetryPolicy retries, CancellationToken cancellation, long start = 0, long? end = null) : ForwardStream
 {
     private ObjectDownload? _download;
-    private string? _tag;
-    private long _offset;
+    private long _readBytes;
+
+    public string? Tag { get; private set; }
 
     public override bool CanRead => true;
 
@@ -16,14 +18,14 @@ internal sealed class ResumingDownload(IObjectStore store, string name, RetryPol
     {
         for (var attempt = 1; ; attempt++)
         {
-            _download ??= store.OpenAsync(name, _offset, cancellation).GetAwaiter().GetResult();
-            if (_offset > 0 && _download.Tag != _tag)
+            _download ??= OpenAsync(start + _readBytes).GetAwaiter().GetResult();
+            if (_readBytes > 0 && _download.Tag != Tag)
                 throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "read", name, "the object was replaced during the download");
-            _tag = _download.Tag;
+            Tag = _download.Tag;
             try
             {
                 var count = _download.Content.Read(buffer);
-                _offset += count;
+                _readBytes += count;
                 return count;
             }
             catch (ObjectStoreException error) when (error.IsTransient && attempt < retries.Attempts)
@@ -39,6 +41,9 @@ internal sealed class ResumingDownload(IObjectStore store, string name, RetryPol
         Disconnect();
         base.Dispose(disposing);
     }
+
+    private Task<ObjectDownload> OpenAsync(long offset) =>
+        end is null ? store.OpenAsync(name, offset, cancellation) : store.OpenRangeAsync(name, offset, end.Value - offset, cancellation);
 
     private void Disconnect()
     {

@@ -70,10 +70,13 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
         return _writer;
     }
 
-    public override Task<List<StoredObject>> ListObjectsAsync(string folder, CancellationToken cancellation) => _reader.Value
-        .ListAsync(Prefix + folder, cancellation)
-        .Select(item => item with { Name = item.Name[Prefix.Length..] })
-        .ToListAsync(cancellation).AsTask();
+    protected override Task<List<StoredObject>> ListObjectsAsync(string folder, string after, CancellationToken cancellation) =>
+        _reader.Value.ListAfterAsync(Prefix + folder, after.Length == 0 ? "" : Prefix + after, cancellation)
+            .Select(item => item with { Name = item.Name[Prefix.Length..] })
+            .ToListAsync(cancellation).AsTask();
+
+    protected override IReplicaFile OpenObjectForRanges(LtxFileInfo file, CancellationToken cancellation) =>
+        new RemoteReplicaFile(_reader.Value, Prefix + NameOf(file), file.Bytes, options.Retries, cancellation);
 
     protected override string FolderOf(int level) => $"{level:x4}/";
 

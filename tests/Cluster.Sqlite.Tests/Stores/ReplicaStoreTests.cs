@@ -129,10 +129,12 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         await Assert.ThrowsAsync<ReplicaConflictException>(() => store.UploadAsync(0, staged));
         await history.WriteAsync(store, 3);
         Assert.Equal(history.At(new(2)), await _replica.RestoreAsync(new() { Timestamp = PageHistory.Second(2.5) }, store));
+        Assert.Equal([new TxId(3), new TxId(4)], (await store.ListFromAsync(0, new(3))).Select(file => file.MinTxId));
         await new ReplicaCompactor(store).CompactAsync(1);
         await store.DeleteAsync([first, first]);
         Assert.Equal(ObjectStoreProblem.NotFound, (await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync(first))).Problem);
         Assert.Equal(history.Latest, await _replica.RestoreAsync(store: store));
+        await ReplicaRangeTests.AssertRangesAsync(store);
     }
 
     private ReplicaOptions Bucket(string path, S3Proxy? proxy = null) =>

@@ -46,6 +46,11 @@ public abstract class ObjectStoreConformance
                 var rest = new MemoryStream();
                 await part.Content.CopyToAsync(rest);
                 Assert.Equal(bytes[offset..], rest.ToArray());
+                await using var range = await store.OpenRangeAsync(name, offset, 3000);
+                rest.SetLength(0);
+                await range.Content.CopyToAsync(rest);
+                Assert.Equal(bytes[offset..Math.Min(length, offset + 3000)], rest.ToArray());
+                Assert.Equal(put.Tag, range.Tag);
             }
 
             Assert.Equal(
@@ -66,6 +71,12 @@ public abstract class ObjectStoreConformance
             await store.PutAsync(name, ObjectContent.FromBytes([1, 2, 3]), PutCondition.None);
         foreach (var prefix in new[] { "list/", "list/a", "list/shard-1", "list/shard-1/", "list/none" })
             Assert.Equal(names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)), await NamesAsync(store, prefix));
+        foreach (var (after, skipped) in new[] { ("a", 0), ("list/a-b/c", 1), ("list/b", 4), ("list/shard-2/x", 7) })
+        {
+            var listed = await store.ListAfterAsync("list/", after).ToListAsync();
+            Assert.Equal(names[skipped..], listed.Select(item => item.Name).Order(StringComparer.Ordinal));
+        }
+
         await store.DeleteAsync("list/a0");
         Assert.DoesNotContain("list/a0", await NamesAsync(store, ""));
     }

@@ -160,8 +160,9 @@ internal sealed class S3Imitation : IDisposable
             Downloads++;
         if (request.Headers["Range"] is not { } range)
             return new(200, found.Bytes, found.Tag);
-        var offset = int.Parse(range["bytes=".Length..^1], CultureInfo.InvariantCulture);
-        return offset < found.Bytes.Length ? new(206, found.Bytes[offset..], found.Tag) : Error(416, "InvalidRange");
+        var wanted = System.Net.Http.Headers.RangeHeaderValue.Parse(range).Ranges.Single();
+        var (offset, end) = ((int)wanted.From!, (int)Math.Min(wanted.To + 1 ?? long.MaxValue, found.Bytes.Length));
+        return offset < found.Bytes.Length ? new(206, found.Bytes[offset..end], found.Tag) : Error(416, "InvalidRange");
     }
 
     private Answer List(HttpListenerRequest request)

@@ -16,7 +16,7 @@ public sealed partial class Bucket : IDisposable
     private Bucket(string path, BucketOptions options)
     {
         options.Validate();
-        var files = options.Files ?? new PosixFileLayer();
+        var files = options.Files ?? Platform.Files;
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray());
         (_options, Types) = (options, new TypedDocuments(options.Json, options.NativeValues));

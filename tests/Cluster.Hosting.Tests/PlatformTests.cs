@@ -17,7 +17,7 @@ public class PlatformTests
     [
         "errno", "fcntl", "limits", "sched", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
         "sys/epoll", "sys/eventfd", "sys/file", "sys/mman", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio",
-        "sys/prctl", "linux/futex", "linux/mman",
+        "sys/prctl", "linux/futex", "linux/mman", "netinet/tcp",
     ];
 
     private static readonly Type[] Types =
@@ -73,7 +73,7 @@ public class PlatformTests
     }
 
     private static IEnumerable<MethodInfo> Imports(Type type) =>
-        type.GetMethods(Statics).Where(method => method.IsDefined(typeof(LibraryImportAttribute)));
+        type.GetMethods(Statics).Where(method => method.GetCustomAttribute<LibraryImportAttribute>()?.LibraryName == "libc");
 
     private static IEnumerable<string> Constants(Architecture processor)
     {
@@ -84,7 +84,6 @@ public class PlatformTests
         yield return $"O_DIRECTORY == {Named("Libc").GetMethod("DirectoryFlag")!.Invoke(null, [processor])}";
         yield return $"offsetof(epoll_event, data) == {(processor == Architecture.X64 ? 4 : 8)}";
         yield return "sizeof(epoll_event) == offsetof(epoll_event, data) + 8";
-        yield return "RLIMIT_NOFILE == 7";
         yield return $"SYS_futex == {Named("WakeSignal").GetMethod("FutexCallOf")!.Invoke(null, [processor])}";
     }
 
@@ -102,7 +101,7 @@ public class PlatformTests
     private static string Signature(MethodInfo method)
     {
         string name = method.GetCustomAttribute<LibraryImportAttribute>()!.EntryPoint ?? method.Name;
-        int declared = name switch { "open" => 2, "syscall" => 1, _ => int.MaxValue };
+        int declared = name switch { "open" or "fcntl" => 2, "syscall" => 1, _ => int.MaxValue };
         var parameters = method.GetParameters().Take(declared).Select(parameter => parameter.ParameterType);
         var widths = parameters.Prepend(method.ReturnType)
             .Select(type => type.IsPrimitive ? Marshal.SizeOf(type) : type.IsAssignableTo(typeof(SafeHandle)) ? sizeof(int) : nint.Size);

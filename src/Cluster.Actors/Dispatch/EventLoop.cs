@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
 namespace Cluster.Actors.Dispatch;
@@ -33,7 +34,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     /// <summary>2 ms.</summary>
     private static readonly long DeferTicksMax = Stopwatch.Frequency / 500;
 
-    private readonly Epoll _epoll = new();
+    private readonly IPoller _poller = Platform.CreatePoller();
     private readonly ConcurrentDictionary<long, IPolledSocket> _sockets = new();
     private readonly ConcurrentQueue<(IThreadPoolWorkItem Work, Kind Kind)> _posted = new();
     private readonly StallWatch _watch = new();
@@ -47,7 +48,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private long _running;
 
     private long _runningSince;
-    private volatile string _threadFile = "";
+    private volatile Func<(bool IsBlocked, long ProcessorTicks)>? _lookAtThread;
 
     /// <summary>The last piece of work for which a successor was started.</summary>
     private long _replaced;
@@ -64,7 +65,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     public EventLoop()
     {
         if (TryStartThread()) return;
-        _epoll.Dispose();
+        _poller.Dispose();
         throw new IOException("no thread can be started");
     }
 
@@ -84,13 +85,24 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     /// <summary>Returns the key for <see cref="Remove"/>.</summary>
     /// <exception cref="IOException">The kernel has no room for the socket.</exception>
-    public long Add(SafeHandle socket, IPolledSocket owner)
+    /// <exception cref="PlatformNotSupportedException">Only the Linux form polls a bare handle.</exception>
+    public long Add(SafeHandle socket, IPolledSocket owner) => _poller is Epoll epoll
+        ? Add(owner, key => epoll.Add(socket, key))
+        : throw new PlatformNotSupportedException("only the Linux form polls a bare handle");
+
+    /// <summary>On either form. The owner calls <see cref="Arm"/>, and <see cref="Remove"/> before it closes the socket.</summary>
+    internal long Add(Socket socket, IPolledSocket owner) => Add(owner, key => _poller.Add(socket, key));
+
+    /// <inheritdoc cref="IPoller.Arm"/>
+    internal void Arm(long key, uint flags) => _poller.Arm(key, flags);
+
+    private long Add(IPolledSocket owner, Action<long> register)
     {
         long key = Interlocked.Increment(ref _lastKey);
         _sockets[key] = owner;
         try
         {
-            _epoll.Add(socket, key);
+            register(key);
             return key;
         }
         catch (IOException)
@@ -100,7 +112,11 @@ public sealed class EventLoop : WorkLoop, IDisposable
         }
     }
 
-    public void Remove(long key) => _sockets.TryRemove(key, out _);
+    public void Remove(long key)
+    {
+        _sockets.TryRemove(key, out _);
+        _poller.Remove(key);
+    }
 
     public override void Post(IThreadPoolWorkItem work) => Post(work, Kind.Client);
 
@@ -117,7 +133,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
         if (piece == 0 || !IsLate) return;
         lock (_watch)
         {
-            if (piece != _replaced && _watch.IsStuck(piece, StallWatch.Look(_threadFile)) && TryStartThread(piece)) _replaced = piece;
+            if (piece != _replaced && _watch.IsStuck(piece, _lookAtThread!()) && TryStartThread(piece)) _replaced = piece;
         }
     }
 
@@ -162,7 +178,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private void Run(long replaced)
     {
         if (replaced != 0 && !TryClaim(replaced)) return;
-        (Current, _threadFile) = (this, StallWatch.FileOfThisThread());
+        (Current, _lookAtThread) = (this, Platform.WatchThisThread());
         while (!_isStopping)
             if (!TryPass() || (Interlocked.Exchange(ref _mustRenew, 0) == 1 && TryStartThread())) return;
 
@@ -172,7 +188,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
         _hasEnded = true;
         Interlocked.MemoryBarrier();
         PassToPool();
-        _epoll.Dispose();
+        _poller.Dispose();
     }
 
     /// <summary>Returns false if this thread has lost the loop.</summary>
@@ -242,19 +258,19 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         bool waits = !HasReady && _deferred.Count == 0 && _posted.IsEmpty;
         if (waits) Interlocked.Exchange(ref _isAsleep, 1);
-        int count = _epoll.Poll(waits && _posted.IsEmpty && !_isStopping && Volatile.Read(ref _mustRenew) == 0);
+        int count = _poller.Poll(waits && _posted.IsEmpty && !_isStopping && Volatile.Read(ref _mustRenew) == 0);
         Volatile.Write(ref _isAsleep, 0);
         Deliver(count);
         // The kernel returns sockets in turn, so this many events include every socket that was ready.
         if (count < Epoll.EventsMax) return;
-        for (int left = _sockets.Count; left > 0 && count == Epoll.EventsMax; left -= count) Deliver(count = _epoll.Poll(waits: false));
+        for (int left = _sockets.Count; left > 0 && count == Epoll.EventsMax; left -= count) Deliver(count = _poller.Poll(waits: false));
     }
 
     private void Deliver(int count)
     {
         for (int i = 0; i < count; i++)
         {
-            var (key, flags) = _epoll[i];
+            var (key, flags) = _poller[i];
             if (_sockets.TryGetValue(key, out var socket)) socket.OnEvent(flags);
         }
     }
@@ -263,7 +279,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     {
         try
         {
-            _epoll.Wake();
+            _poller.Wake();
         }
         catch (ObjectDisposedException) when (_hasEnded)
         {

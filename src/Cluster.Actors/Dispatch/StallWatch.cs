@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
@@ -17,26 +15,6 @@ internal sealed class StallWatch
     private long _piece;
     private long _firstTicks;
     private int _blockedLooks;
-
-    /// <summary>Where the kernel describes the calling thread, for other threads too.</summary>
-    public static string FileOfThisThread() => $"/proc/{new FileInfo("/proc/thread-self").LinkTarget}/stat";
-
-    /// <summary>A thread that cannot be seen, as when descriptors have run out, counts as blocked.</summary>
-    public static (bool IsBlocked, long ProcessorTicks) Look(string file)
-    {
-        const int state = 0, userTicks = 11, systemTicks = 12;
-        try
-        {
-            if (File.ReadAllText(file).Split(") ") is not [_, var rest]) return (true, 0);
-            string[] fields = rest.Split(' ');
-            long Number(int field) => long.Parse(fields[field], CultureInfo.InvariantCulture);
-            return (fields[state] != "R", Number(userTicks) + Number(systemTicks));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return (true, 0);
-        }
-    }
 
     public bool IsStuck(long piece, (bool IsBlocked, long ProcessorTicks) thread)
     {

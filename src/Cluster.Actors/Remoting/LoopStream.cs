@@ -29,7 +29,7 @@ internal sealed class LoopStream : Stream, IPolledSocket
         (_socket, _loop, _isClient) = (socket, loop, isClient);
         (_readable, _writable) = (new AsyncSignal(loop, isUrgent: !isClient), new AsyncSignal(isClient ? null : loop, isUrgent: true));
         socket.Blocking = false;
-        _key = loop.Add(socket.SafeHandle, this);
+        _key = loop.Add(socket, this);
     }
 
     /// <summary>A read that had to wait continues on the loop, and not in a pool. A TLS handshake is too slow for that.</summary>
@@ -113,6 +113,7 @@ internal sealed class LoopStream : Stream, IPolledSocket
         while (!(buffer = buffer[Send(buffer.Span)..]).IsEmpty)
         {
             using var wake = cancellationToken.UnsafeRegister(static signal => ((AsyncSignal)signal!).Set(), _writable);
+            _loop.Arm(_key, Epoll.Writable);
             await _writable.WaitAsync().ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -138,6 +139,14 @@ internal sealed class LoopStream : Stream, IPolledSocket
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
     public override void SetLength(long value) => throw new NotSupportedException();
+
+    /// <summary>Any thread. Disposes it with a reset.</summary>
+    public void Abort()
+    {
+        _loop.Remove(_key);
+        _socket.Close(timeout: 0);
+        Dispose();
+    }
 
     /// <summary>Any thread. A read or write that waits fails.</summary>
     protected override void Dispose(bool disposing)
@@ -173,6 +182,7 @@ internal sealed class LoopStream : Stream, IPolledSocket
         finally
         {
             if (mayHoldMore) _readable.Set();
+            else _loop.Arm(_key, Epoll.Readable);
         }
     }
 

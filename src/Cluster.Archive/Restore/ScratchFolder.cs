@@ -1,23 +1,18 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
 /// A folder for decrypted data that only its owner can enter. Disposal deletes it. If the process is killed, a shell that waits on a
-/// pipe deletes it. If that shell dies too, the next scratch folder of the same user in the same place does.
+/// pipe deletes it. Without that shell, the next scratch folder of the same user in the same place does.
 /// </summary>
-public sealed partial class ScratchFolder : IDisposable
+public sealed class ScratchFolder : IDisposable
 {
     private const string Prefix = "cluster-restore-";
     private const string LockName = "scratch.lock";
     private const string Shell = "/bin/sh";
     private const string Script = "trap '' INT TERM HUP; read -r line; rm -rf -- \"$1\"";
-    private const int CurrentFolder = -100;
-    private const int NoFollow = 0x100;
-    private const uint OwnerMask = 0x8;
-    private const int OwnerOffset = 20;
 
     private readonly string _root;
     private readonly FileStream _lock;
@@ -28,9 +23,11 @@ public sealed partial class ScratchFolder : IDisposable
         _root = root;
         ArchiveFileModes.CreatePrivateFolder(root);
 
-        // Rename the file only after locking it, so that no other process treats the folder as abandoned.
+        // The file gets its name when it is locked, so that no other process treats the folder as abandoned. Windows does both at once.
         var path = Path.Combine(root, LockName);
-        _lock = ArchiveFileModes.OpenPrivate(path + ".new", FileMode.CreateNew);
+        _lock = ArchiveFileModes.OpenPrivate(OperatingSystem.IsWindows() ? path : path + ".new", FileMode.CreateNew);
+        if (OperatingSystem.IsWindows())
+            return;
         File.Move(path + ".new", path);
         if (File.Exists(Shell))
             _cleaner = Process.Start(new ProcessStartInfo(Shell, ["-c", Script, Shell, root]) { RedirectStandardInput = true });
@@ -40,7 +37,7 @@ public sealed partial class ScratchFolder : IDisposable
     public string Content => Path.Combine(_root, "data");
 
     /// <param name="place">The folder to create it in.</param>
-    public static ScratchFolder Create(string place) => PosixFileLayer.Run("create", place, () =>
+    public static ScratchFolder Create(string place) => FileErrors.Run("create", place, () =>
     {
         ArchiveFileModes.CreatePrivateFolder(place);
         foreach (var folder in Directory.GetDirectories(place, Prefix + "*").Where(IsAbandoned))
@@ -52,18 +49,18 @@ public sealed partial class ScratchFolder : IDisposable
     {
         using var held = _lock;
         using var cleaner = _cleaner;
-        new PosixFileLayer().DeleteFolder(_root);
+        FolderEntries.DeleteFolder(Content);
+        if (OperatingSystem.IsWindows())
+            _lock.Dispose();
+        FolderEntries.DeleteFolder(_root);
         cleaner?.Kill();
         cleaner?.WaitForExit();
     }
 
     private static bool IsAbandoned(string folder)
     {
-        Span<byte> status = stackalloc byte[256];
-        var isOwn = statx(CurrentFolder, folder, NoFollow, OwnerMask, ref MemoryMarshal.GetReference(status)) == 0
-            && MemoryMarshal.Read<uint>(status[OwnerOffset..]) == geteuid();
         var path = Path.Combine(folder, LockName);
-        if (!isOwn || !File.Exists(path))
+        if (!Platform.IsOwnFolder(folder) || !File.Exists(path))
             return false;
         try
         {
@@ -76,10 +73,4 @@ public sealed partial class ScratchFolder : IDisposable
             return false;
         }
     }
-
-    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int statx(int folder, string path, int flags, uint mask, ref byte answer);
-
-    [LibraryImport("libc")]
-    private static partial uint geteuid();
 }

@@ -45,7 +45,7 @@ internal sealed class UploadSpool
 
     /// <summary>Blocks. Throws <see cref="StorageFailedException"/> if the disk is full.</summary>
     public (ArchiveFile File, ObjectContent Content, string Path) Encode(Stream plain, string name, ArchiveEncoding encoding,
-        IReadOnlyList<AgeRecipient> recipients) => Files.PosixFileLayer.Run("write", _folder, () =>
+        IReadOnlyList<AgeRecipient> recipients) => Files.FileErrors.Run("write", _folder, () =>
     {
         var path = NewPath();
         try
@@ -62,7 +62,7 @@ internal sealed class UploadSpool
     });
 
     /// <summary>A file that is deleted when it is closed.</summary>
-    public FileStream Scratch() => Files.PosixFileLayer.Run("write", _folder, () =>
+    public FileStream Scratch() => Files.FileErrors.Run("write", _folder, () =>
         ArchiveFileModes.OpenPrivate(NewPath(), FileMode.CreateNew, FileOptions.DeleteOnClose));
 
     private string NewPath()

@@ -1,26 +1,15 @@
-using System.Buffers.Binary;
-using System.Globalization;
-using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
 /// Identifies earlier processes on this data folder that have definitely exited, so that a restart need not wait for their lease to expire.
-/// This node holds the folder lock, so any process recorded for the same device, inode and boot is gone. A copied folder has another inode,
-/// and another machine has another boot id; those wait.
+/// This node holds the folder lock, so any process recorded for the same place is gone. A copy of the folder waits.
 /// </summary>
-internal static partial class PreviousProcesses
+internal static class PreviousProcesses
 {
     private const string FileName = "processes";
 
     /// <summary>More than one id is kept: if a process exits before it acquires the lease, the lease still names its predecessor.</summary>
     private const int KeptMax = 16;
-
-    private const int CurrentFolder = -100;
-    private const uint InodeMask = 0x100;
-    private const int InodeOffset = 32;
-    private const int DeviceOffset = 136;
 
     /// <summary>Returns the recorded processes, or none if the file is unreadable. Call it before the folder is emptied.</summary>
     public static IReadOnlyList<Guid> Read(string folder)
@@ -59,22 +48,7 @@ internal static partial class PreviousProcesses
         }
     }
 
-    /// <summary>The boot id, device and inode of the parent folder, which is the node's data folder; null if unavailable.</summary>
-    private static string? PlaceOf(string folder)
-    {
-        Span<byte> answer = stackalloc byte[256];
-        var boot = PosixFileLayer.ReadBootId();
-        if (boot == Guid.Empty || Path.GetDirectoryName(Path.GetFullPath(folder)) is not { } parent
-            || statx(CurrentFolder, parent, 0, InodeMask, ref MemoryMarshal.GetReference(answer)) != 0)
-            return null;
-        uint major = BinaryPrimitives.ReadUInt32LittleEndian(answer[DeviceOffset..]);
-        uint minor = BinaryPrimitives.ReadUInt32LittleEndian(answer[(DeviceOffset + 4)..]);
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{boot} {major}:{minor} {BinaryPrimitives.ReadUInt64LittleEndian(answer[InodeOffset..])}");
-    }
-
-    /// <summary>The result has the same layout on all architectures: inode at offset 32, device major and minor at 136.</summary>
-    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int statx(int folder, string path, int flags, uint mask, ref byte answer);
+    /// <summary>The place of the parent folder, which is the node's data folder; null if unavailable.</summary>
+    private static string? PlaceOf(string folder) =>
+        Path.GetDirectoryName(Path.GetFullPath(folder)) is { } parent ? Platform.PlaceOf(parent) : null;
 }

@@ -11,26 +11,32 @@ internal sealed class BucketFile : IDisposable
     public const ushort Version = 1;
 
     private const uint Magic = 0x544B4243; // "CBKT"
-    private const int LockShared = 1;
 
     private readonly SafeFileHandle? _lock;
 
     public BucketFile(IFileLayer files, string path, bool readOnly)
     {
-        if (files is not PosixFileLayer)
+        if (files is not ISystemFiles system)
         {
             Data = files.Open(path, readOnly ? FileOpening.Read : files.FileExists(path) ? FileOpening.Write : FileOpening.Create);
             return;
         }
 
-        _lock = PosixFileLayer.OpenHandle(path, readOnly ? Libc.O_RDONLY : Libc.O_RDWR | Libc.O_CREAT);
-        Data = new PosixDataFile(_lock, path);
-        if (Libc.Lock(_lock, (readOnly ? LockShared : Libc.LOCK_EX) | Libc.LOCK_NB) == 0) return;
-        Exception error = Marshal.GetLastPInvokeError() == Libc.EAGAIN
-            ? new BucketException(BucketError.Busy, $"{path} is already open, in this process or in another")
-            : Libc.LastError("lock", path);
-        Data.Dispose();
-        throw error;
+        _lock = readOnly ? system.OpenHandle(path, FileMode.Open, FileAccess.Read) : system.OpenHandle(path, FileMode.OpenOrCreate);
+        Data = system.Wrap(_lock, path);
+        try
+        {
+            if (!system.TryLock(_lock, path, shared: readOnly))
+                throw new BucketException(BucketError.Busy, $"{path} is already open, in this process or in another");
+
+            // Windows makes the name of a new file durable only so.
+            if (Platform.IsPortable && !readOnly && Data.Length == 0) Data.Sync();
+        }
+        catch
+        {
+            Data.Dispose();
+            throw;
+        }
     }
 
     public IDataFile Data { get; }
@@ -56,7 +62,7 @@ internal sealed class BucketFile : IDisposable
     public void Dispose()
     {
         // A child process shares the descriptor between fork and exec, so closing alone may not release the lock at once.
-        if (_lock is { IsClosed: false }) _ = Libc.Lock(_lock, Libc.LOCK_UN);
+        if (_lock is { IsClosed: false }) Platform.Files.Unlock(_lock);
         Data.Dispose();
     }
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Cluster.Storage.Files;
 
@@ -25,7 +24,7 @@ public sealed class FolderObjectStore : IObjectStore
     private static readonly TimeSpan TemporaryAgeMax = TimeSpan.FromDays(1);
     private static readonly TimeSpan LockPatience = TimeSpan.FromSeconds(30);
 
-    private readonly PosixFileLayer _files = new();
+    private readonly ISystemFiles _files = Platform.Files;
     private readonly string _root;
     private readonly UploadMeter _meter = new(TimeProvider.System);
     private readonly bool _onlyReads;
@@ -47,7 +46,7 @@ public sealed class FolderObjectStore : IObjectStore
     public static FolderObjectStore Open(string root)
     {
         root = Path.GetFullPath(root);
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         return Guard("open", root, () =>
         {
             if (!files.FolderExists(Path.GetDirectoryName(root) ?? root))
@@ -74,7 +73,7 @@ public sealed class FolderObjectStore : IObjectStore
             {
             }
 
-            var links = FolderLink.Link(probe, probe + ".link") == 0;
+            var links = CanLink(probe);
             files.Delete(probe + ".link");
             files.Delete(probe);
             return new FolderObjectStore(root, StoreProtections.All with { Creates = links });
@@ -87,7 +86,7 @@ public sealed class FolderObjectStore : IObjectStore
     public static FolderObjectStore OpenForReading(string root)
     {
         root = Path.GetFullPath(root);
-        return Guard("open", root, () => new PosixFileLayer().FolderExists(root)
+        return Guard("open", root, () => Platform.Files.FolderExists(root)
             ? new FolderObjectStore(root, StoreProtections.All, onlyReads: true)
             : throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root, "there is no such folder; is it mounted?"));
     }
@@ -165,6 +164,18 @@ public sealed class FolderObjectStore : IObjectStore
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private static bool CanLink(string probe)
+    {
+        try
+        {
+            return Platform.Files.TryLink(probe, probe + ".link");
+        }
+        catch (StorageFailedException)
+        {
+            return false;
+        }
+    }
 
     private void CheckWritable(string operation, string name)
     {
@@ -263,10 +274,8 @@ public sealed class FolderObjectStore : IObjectStore
         {
             _files.Rename(temporary, path);
         }
-        else if (FolderLink.Link(temporary, path) != 0)
+        else if (!_files.TryLink(temporary, path))
         {
-            if (Marshal.GetLastPInvokeError() != FolderLink.EEXIST)
-                throw Libc.LastError("link", path);
             _files.SyncFolder(Path.GetDirectoryName(path)!);
             return default;
         }
@@ -308,11 +317,11 @@ public sealed class FolderObjectStore : IObjectStore
                 return ArchiveFileModes.OpenPrivate(path, FileMode.OpenOrCreate);
             }
             catch (IOException error) when (error is not (FileNotFoundException or DirectoryNotFoundException)
-                && Libc.EAGAIN == PosixFileLayer.NumberOf(error) && clock.Elapsed < LockPatience)
+                && FileErrors.IsBusy(error) && clock.Elapsed < LockPatience)
             {
                 cancellation.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(10));
             }
-            catch (IOException error) when (Libc.EAGAIN == PosixFileLayer.NumberOf(error))
+            catch (IOException error) when (FileErrors.IsBusy(error))
             {
                 throw new ObjectStoreException(
                     ObjectStoreProblem.Unavailable, "put", name, "another process holds the store's lock", error);
@@ -368,7 +377,7 @@ public sealed class FolderObjectStore : IObjectStore
     {
         try
         {
-            return PosixFileLayer.Run(operation, name, action);
+            return FileErrors.Run(operation, name, action);
         }
         catch (StorageFailedException error)
         {

@@ -2,7 +2,6 @@ using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.PageLogs;
 using Cluster.Storage;
-using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.BucketCluster;
@@ -116,7 +115,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     {
         string path = PathOf(context.Folder, clearedIn);
         if (IsOpen || !File.Exists(path)) Discard();
-        new PosixFileLayer().CreateFolder(context.Folder);
+        Platform.Files.CreateFolder(context.Folder);
         var options = new BucketOptions
         {
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,

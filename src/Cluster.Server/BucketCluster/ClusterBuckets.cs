@@ -45,7 +45,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, ILoggerFactory logs)
     {
         (_resp, _logs, _folder) = (resp, logs, FolderOf(settings));
-        _open = new OpenBuckets((int)Math.Clamp(ConnectionCapacity.DescriptorsOfProcess() / DescriptorsPerCopy, OpenMin, OpenMax), Create);
+        _open = new OpenBuckets((int)Math.Clamp(Platform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create);
         Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
         _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Time;
 using Cluster.Storage;
@@ -27,7 +26,7 @@ internal sealed class ClockService : IAsyncDisposable
     public ClockService(NodeClocks clocks, NodeStorage storage, ILogger log)
     {
         (_clocks, _storage, _log) = (clocks, storage, log);
-        _boot = SteadyClockId(storage.Environment.BootId);
+        _boot = BootClock.Instance is null ? Guid.Empty : Platform.BootClockId(storage.Environment.BootId);
         try
         {
             if (ClockState.Load(storage.Environment.Files, storage.Folder) is { } saved) clocks.Restore(saved, _boot);
@@ -49,16 +48,6 @@ internal sealed class ClockService : IAsyncDisposable
         await _running.ConfigureAwait(false);
         await _saving.ConfigureAwait(false);
         if (_clocks.State(_boot) is { } state) Save(state);
-    }
-
-    /// <summary>A time namespace shifts the steady clock under the same boot id.</summary>
-    private static Guid SteadyClockId(Guid boot)
-    {
-        const string Offsets = "/proc/self/timens_offsets";
-        if (boot == Guid.Empty || BootClock.Instance is null) return Guid.Empty;
-        return File.Exists(Offsets)
-            ? new Guid(SHA256.HashData([.. boot.ToByteArray(), .. File.ReadAllBytes(Offsets)]).AsSpan(0, 16))
-            : boot;
     }
 
     private async Task RunAsync()

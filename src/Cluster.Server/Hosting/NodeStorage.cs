@@ -66,7 +66,7 @@ internal sealed class NodeStorage : IDisposable
             {
                 Space = SpaceGuard.Open(settings.DataDir, limits, environment),
                 Files = new BoundedFileLayer(
-                    environment.Files, ConnectionCapacity.FilesOf(settings.Shards, ConnectionCapacity.DescriptorsOfProcess())),
+                    environment.Files, ConnectionCapacity.FilesOf(settings.Shards, Platform.DescriptorsMax)),
                 Scrub = settings.ScrubBytesPerSecond > 0
                     ? new Scrub(environment.Time, settings.ScrubBytesPerSecond, settings.ScrubInterval)
                     : null,
@@ -86,7 +86,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>With a new id the node would not be a member of its own shards and would have forgotten its votes.</summary>
     private static void CheckIdentity(string folder)
     {
-        if (new PosixFileLayer().FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
+        if (Platform.Files.FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
         throw new NodeRefusedException(
             $"{folder} holds shards, but its {NodeStateFile.FileName} is missing: "
             + "restore it, or move the folder away and start with an empty one, as a new node");
@@ -97,7 +97,7 @@ internal sealed class NodeStorage : IDisposable
     {
         try
         {
-            RestoreMark.CheckWhole(new PosixFileLayer(), folder);
+            RestoreMark.CheckWhole(Platform.Files, folder);
         }
         catch (StorageException e)
         {

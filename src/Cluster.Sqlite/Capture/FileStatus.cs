@@ -21,7 +21,7 @@ internal readonly partial record struct FileStatus(ulong Inode, int Type)
         Span<byte> status = stackalloc byte[256];
         if (Status(CurrentFolder, path, 0, TypeAndInode, status) == 0)
             return new FileStatus(BitConverter.ToUInt64(status[32..]), BitConverter.ToUInt16(status[28..]) & TypeBits);
-        return Marshal.GetLastPInvokeError() == Libc.ENOENT ? default : throw Libc.LastError("look up", path);
+        return Marshal.GetLastPInvokeError() == Libc.ENOENT ? default : throw FileErrors.Last("look up", path);
     }
 
     /// <summary>An inode is not reused while its file is open.</summary>

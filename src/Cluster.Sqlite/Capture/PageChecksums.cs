@@ -45,7 +45,7 @@ internal sealed class PageChecksums : IDisposable
     }
 
     public static PageChecksums Open(string path) =>
-        new(new FileStream(PosixFileLayer.OpenHandle(path, Libc.O_RDWR | Libc.O_CREAT), FileAccess.ReadWrite, bufferSize: 0));
+        new(new FileStream(Platform.Files.OpenHandle(path, FileMode.OpenOrCreate), FileAccess.ReadWrite, bufferSize: 0));
 
     public static PageChecksums CreateTemporary(string? folder) => new(ScratchFile.Create(folder));
 

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
@@ -17,7 +16,7 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
-    private readonly PosixFileLayer _files = new();
+    private readonly ISystemFiles _files = Platform.Files;
     private readonly Lock _saving = new();
     private readonly string _folder;
     private readonly string _pending;
@@ -34,7 +33,7 @@ internal sealed class StagingFolder : IDisposable
         // The parent is usually the application's folder, so it gets the default mode.
         Directory.GetParent(folder)?.Create();
         _files.CreateFolder(_pending);
-        _file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDWR | Libc.O_CREAT);
+        _file = Platform.Files.OpenHandle(PositionPath(folder), FileMode.OpenOrCreate);
         try
         {
             if (!TryHold() && !mayWait) throw InUse();
@@ -56,8 +55,8 @@ internal sealed class StagingFolder : IDisposable
     /// <summary>Reads the position of a folder that another process may hold.</summary>
     public static LocalPosition? Peek(string folder)
     {
-        if (!new PosixFileLayer().FileExists(PositionPath(folder))) return null;
-        using var file = PosixFileLayer.OpenHandle(PositionPath(folder), Libc.O_RDONLY);
+        if (!Platform.Files.FileExists(PositionPath(folder))) return null;
+        using var file = Platform.Files.OpenHandle(PositionPath(folder), FileMode.Open, FileAccess.Read);
         return Read(file);
     }
 
@@ -67,8 +66,7 @@ internal sealed class StagingFolder : IDisposable
         lock (_saving)
         {
             if (IsHeld) return true;
-            if (Libc.Lock(_file, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
-                return Marshal.GetLastPInvokeError() == Libc.EAGAIN ? false : throw Libc.LastError("lock", _folder);
+            if (!_files.TryLock(_file, _folder)) return false;
             _position = Read(_file);
             DeleteStaleFiles();
             _checksums = PageChecksums.Open(Path.Join(_folder, "checksums-v1"));
@@ -89,7 +87,7 @@ internal sealed class StagingFolder : IDisposable
         _files.CreateFolder(_pending);
         try
         {
-            using (var handle = PosixFileLayer.OpenHandle(PathOf(txId), Libc.O_RDWR | Libc.O_CREAT | Libc.O_TRUNC))
+            using (var handle = Platform.Files.OpenHandle(PathOf(txId), FileMode.Create))
             using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
                 change.WriteLtx(file, txId.Value, txId.Value, time, _pending, (_, _) => cancellation.ThrowIfCancellationRequested());
 
@@ -151,7 +149,7 @@ internal sealed class StagingFolder : IDisposable
         _checksums?.Dispose();
 
         // A child process shares the descriptor between fork and exec. Closing alone would leave the lock with it.
-        if (!_file.IsClosed) _ = Libc.Lock(_file, Libc.LOCK_UN);
+        if (!_file.IsClosed) Platform.Files.Unlock(_file);
         _file.Dispose();
     }
 

@@ -37,12 +37,12 @@ internal sealed partial class CopyFile : IDisposable
     private const short NoLock = 2;
 
     private readonly SafeFileHandle _handle;
-    private readonly PosixDataFile _file;
+    private readonly IDataFile _file;
 
     public CopyFile(string path)
     {
-        _handle = PosixFileLayer.OpenHandle(path, Libc.O_RDWR | Libc.O_CREAT);
-        _file = new PosixDataFile(_handle, path);
+        _handle = Platform.Files.OpenHandle(path, FileMode.OpenOrCreate);
+        _file = Platform.Files.Wrap(_handle, path);
         if (TryLock(WriteLock, Reserved))
             return;
         _file.Dispose();
@@ -150,7 +150,7 @@ internal sealed partial class CopyFile : IDisposable
     {
         foreach (var path in (string[])[WalPath, _file.Path + "-shm"])
         {
-            using var created = PosixFileLayer.OpenHandle(path, Libc.O_RDWR | Libc.O_CREAT);
+            using var created = Platform.Files.OpenHandle(path, FileMode.OpenOrCreate);
             if (!OperatingSystem.IsWindows())
                 File.SetUnixFileMode(created, File.GetUnixFileMode(_handle));
         }
@@ -168,7 +168,7 @@ internal sealed partial class CopyFile : IDisposable
     {
         if (Control(_handle, SetLock, new RangeLock(type, 0, LtxFormat.LockOffset + offset, length, 0)) == 0)
             return true;
-        return Marshal.GetLastPInvokeError() is Libc.EAGAIN or Libc.EACCES ? false : throw Libc.LastError("lock", _file.Path);
+        return Marshal.GetLastPInvokeError() is Libc.EAGAIN or Libc.EACCES ? false : throw FileErrors.Last("lock", _file.Path);
     }
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]

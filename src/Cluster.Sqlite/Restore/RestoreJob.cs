@@ -68,7 +68,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
     private void Execute(SqliteRestorePlan plan)
     {
         var folder = Path.GetDirectoryName(path)!;
-        DurableFolder.Ensure(new PosixFileLayer(), folder);
+        DurableFolder.Ensure(Platform.Files, folder);
         PendingFile.DeleteAbandoned(folder, Path.GetFileName(path));
         using var output = new PendingFile(path, cancellation);
         if (store is ObjectReplicaStore objects && plan.LegacyFiles.Count > 0)
@@ -132,7 +132,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
 
         File.Delete(path + "-shm");
         File.Delete(path + ReplicaFollower.PositionSuffix);
-        new PosixFileLayer().SyncFolder(Path.GetDirectoryName(path)!);
+        Platform.Files.SyncFolder(Path.GetDirectoryName(path)!);
     }
 
     private SqliteRestoreException OutputExists() =>

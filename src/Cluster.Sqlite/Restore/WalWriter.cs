@@ -23,7 +23,7 @@ internal sealed class WalWriter : IDisposable
     private const int FirstReadLock = 4;
 
     private readonly SqliteConnection _connection;
-    private readonly PosixDataFile _wal;
+    private readonly IDataFile _wal;
     private readonly (ulong, ulong, ulong) _inodes;
 
     /// <summary>The last page that was added. It is held back, because the last frame carries the commit.</summary>
@@ -42,8 +42,8 @@ internal sealed class WalWriter : IDisposable
             _frame = new byte[SqliteWalReader.FrameHeaderBytes + PageSize];
             _inodes = FileStatus.InodesOf(_connection.FilePath, _connection);
             string wal = _connection.FilePath + "-wal";
-            new PosixFileLayer().SyncFolder(Path.GetDirectoryName(wal)!);
-            _wal = new PosixDataFile(PosixFileLayer.OpenHandle(wal, Libc.O_RDWR), wal);
+            Platform.Files.SyncFolder(Path.GetDirectoryName(wal)!);
+            _wal = Platform.Files.Wrap(Platform.Files.OpenHandle(wal, FileMode.Open), wal);
         }
         catch
         {

@@ -9,7 +9,7 @@ namespace Cluster.Sqlite;
 /// <summary>A replica in <c>ROOT/ltx/LEVEL/</c>. A file's modification time is the timestamp of its header.</summary>
 internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) : ObjectReplicaStore(keys ?? ReplicaKeys.None)
 {
-    private readonly PosixFileLayer _files = new();
+    private readonly ISystemFiles _files = Platform.Files;
     private readonly HashSet<string> _prepared = [];
     private FolderObjectStore? _objects;
 
@@ -59,7 +59,7 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
     protected override string FolderOf(int level) => $"ltx/{level}/";
 
     protected override Stream OpenObject(string name, CancellationToken cancellation) => FolderObjectStore.Guard("open", name,
-        () => new FileStream(PosixFileLayer.OpenHandle(Path.Combine(Address, name), Libc.O_RDONLY), FileAccess.Read, bufferSize: 0));
+        () => new FileStream(_files.OpenHandle(Path.Combine(Address, name), FileMode.Open, FileAccess.Read), FileAccess.Read, bufferSize: 0));
 
     protected override Task<(bool Written, long Bytes)> PutAsync(
         LtxFileInfo file, Action<Stream> write, bool replace, CancellationToken cancellation) => RunAsync("write", () =>

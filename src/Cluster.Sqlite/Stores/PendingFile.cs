@@ -1,8 +1,6 @@
-using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using Cluster.Storage;
 using Cluster.Storage.Archive;
-using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
@@ -14,10 +12,9 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal sealed partial class PendingFile : ForwardStream
 {
-    private const int StartWriteback = 2;
     private const int WritebackBytes = 8 << 20;
 
-    private readonly PosixFileLayer _files = new();
+    private readonly ISystemFiles _files = Platform.Files;
     private readonly string _path;
     private readonly SafeFileHandle _handle;
     private readonly CancellationToken _cancellation;
@@ -28,11 +25,11 @@ internal sealed partial class PendingFile : ForwardStream
     {
         (_path, _cancellation) = (path, cancellation);
         var temporary = $"{path}.{Random.Shared.NextInt64():x16}.tmp";
-        _handle = PosixFileLayer.OpenHandle(temporary, Libc.O_RDWR | Libc.O_CREAT | Libc.O_EXCL);
-        Content = new PosixDataFile(_handle, temporary);
+        _handle = Platform.Files.OpenHandle(temporary, FileMode.CreateNew);
+        Content = Platform.Files.Wrap(_handle, temporary);
 
         // On a file system without locks, DeleteAbandoned gets no lock either and deletes nothing.
-        _ = Libc.Lock(_handle, Libc.LOCK_EX | Libc.LOCK_NB);
+        _ = Succeeds(() => _files.TryLock(_handle, temporary));
     }
 
     public IDataFile Content { get; }
@@ -47,9 +44,10 @@ internal sealed partial class PendingFile : ForwardStream
         {
             try
             {
-                using var handle = PosixFileLayer.OpenHandle(path, Libc.O_RDWR);
-                if (Libc.Lock(handle, Libc.LOCK_EX | Libc.LOCK_NB) == 0)
-                    File.Delete(path);
+                using var handle = Platform.Files.OpenHandle(path, FileMode.Open);
+                if (!Succeeds(() => Platform.Files.TryLock(handle, path))) continue;
+                if (OperatingSystem.IsWindows()) handle.Dispose();
+                Platform.Files.Delete(path);
             }
             catch (StorageFailedException error) when (error.Failure is StorageFailure.Missing or StorageFailure.NotWritable)
             {
@@ -73,7 +71,7 @@ internal sealed partial class PendingFile : ForwardStream
             return;
 
         // Only a hint, so that the disk works in parallel. The final sync reports any error.
-        _ = SyncFileRange(_handle, 0, 0, StartWriteback);
+        Content.StartWriteBack();
         _dirtyBytes = 0;
     }
 
@@ -81,8 +79,9 @@ internal sealed partial class PendingFile : ForwardStream
     public bool Publish(bool replace)
     {
         Content.Sync();
+        if (OperatingSystem.IsWindows()) Content.Dispose();
         var published = true;
-        if (replace || FolderLink.Link(Content.Path, _path) != 0)
+        if (replace || !Succeeds(() => _files.TryLink(Content.Path, _path)))
         {
             // A link also fails on a file system without hard links.
             published = replace || !Path.Exists(_path);
@@ -90,7 +89,7 @@ internal sealed partial class PendingFile : ForwardStream
                 _files.Rename(Content.Path, _path);
         }
 
-        _ = Libc.Lock(_handle, Libc.LOCK_UN);
+        if (!_handle.IsClosed) _files.Unlock(_handle);
         _files.Delete(Content.Path);
         _files.SyncFolder(Path.GetDirectoryName(_path)!);
         return published;
@@ -104,9 +103,19 @@ internal sealed partial class PendingFile : ForwardStream
         base.Dispose(disposing);
     }
 
+    /// <summary>For locks and links, which some file systems lack.</summary>
+    private static bool Succeeds(Func<bool> attempt)
+    {
+        try
+        {
+            return attempt();
+        }
+        catch (StorageFailedException)
+        {
+            return false;
+        }
+    }
+
     [GeneratedRegex(@"\.[0-9a-f]{16}\.tmp$")]
     private static partial Regex TemporaryName();
-
-    [LibraryImport("libc", EntryPoint = "sync_file_range")]
-    private static partial int SyncFileRange(SafeFileHandle file, long offset, long count, int flags);
 }

@@ -23,7 +23,8 @@ internal static class DurableFolder
         {
             files.SyncFolder(parent);
         }
-        catch (StorageFailedException error) when (existed && (error.Failure == StorageFailure.NotWritable || error.Errno == Libc.EINVAL))
+        catch (StorageFailedException error)
+            when (existed && (error.Failure == StorageFailure.NotWritable || FileErrors.IsUnsyncable(error)))
         {
             // An administrator has provided the folder, in a parent that this user cannot open or that lies in a read-only image.
         }

@@ -2,7 +2,7 @@ namespace Cluster.Storage.Files;
 
 /// <summary>
 /// The file system operations that Storage uses. Every error is a <see cref="StorageFailedException"/>. Production uses
-/// <see cref="PosixFileLayer"/>; tests use a layer that loses, tears and reorders unsynced writes.
+/// that of the platform; tests use a layer that loses, tears and reorders unsynced writes.
 /// </summary>
 public interface IFileLayer
 {

@@ -16,7 +16,7 @@ public sealed record StorageEnvironment
     /// <summary>Random segment ids. Called by one shard's owner or writer at a time, but by many shards.</summary>
     public required Func<ulong> RandomId { get; init; }
 
-    /// <summary>Changes with every boot of the machine. Distinguishes a process crash from a loss of the page cache.</summary>
+    /// <summary>Changes with every boot; empty if unknown. Distinguishes a process crash from a loss of the page cache.</summary>
     public required Guid BootId { get; init; }
 
     public IStorageEvents Events { get; init; } = IStorageEvents.Silent;
@@ -60,13 +60,13 @@ public sealed record StorageEnvironment
     /// <summary>The production environment. The caller owns the scheduler.</summary>
     public static StorageEnvironment ForProcess(IStorageScheduler scheduler, IStorageEvents? events = null) => new()
     {
-        Files = new PosixFileLayer(),
+        Files = Platform.Files,
         Scheduler = scheduler,
         Time = TimeProvider.System,
         Cache = CollectionCache.OfProcess,
         Parallel = Environment.ProcessorCount > 1,
         RandomId = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue)),
-        BootId = PosixFileLayer.ReadBootId(),
+        BootId = Platform.BootId,
         Events = events ?? IStorageEvents.Silent,
         CrashPoints = EnvironmentCrashPoints.FromEnvironment(),
     };

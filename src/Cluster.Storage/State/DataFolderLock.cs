@@ -27,13 +27,14 @@ public sealed class DataFolderLock : IDisposable
     public static DataFolderLock Acquire(string folder)
     {
         var pidPath = Path.Combine(folder, PidFileName);
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         DurableFolder.Ensure(files, folder);
-        var handle = PosixFileLayer.OpenHandle(Path.Combine(folder, LockFileName), Libc.O_RDWR | Libc.O_CREAT);
+        var handle = files.OpenHandle(Path.Combine(folder, LockFileName), FileMode.OpenOrCreate);
         try
         {
-            if (Libc.Lock(handle, Libc.LOCK_EX | Libc.LOCK_NB) != 0)
+            if (!files.TryLock(handle, folder))
                 throw new DataFolderInUseException(folder, ReadPid(pidPath));
+            ReopeningFileLayer.DeleteLeftovers(folder);
             WritePid(files, pidPath);
             return new DataFolderLock(handle, pidPath);
         }
@@ -57,13 +58,12 @@ public sealed class DataFolderLock : IDisposable
             // A stale pid file is harmless: the lock is authoritative.
         }
 
-        // A child process shares the descriptor between fork and exec, and would keep the lock for that long.
-        _ = Libc.Lock(_handle, Libc.LOCK_UN);
+        Platform.Files.Unlock(_handle);
         _handle.Dispose();
     }
 
     /// <summary>Nothing depends on the pid file, so on a full disk the node starts without it.</summary>
-    private static void WritePid(PosixFileLayer files, string path)
+    private static void WritePid(IFileLayer files, string path)
     {
         try
         {

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>Real files whose syncs fail on demand, and that count what is read.</summary>
 internal sealed class FaultyFiles : IFileLayer
 {
-    private readonly PosixFileLayer _real = new();
+    private readonly ISystemFiles _real = Platform.Files;
 
     private long _readBytes;
 

@@ -144,7 +144,7 @@ public sealed class RealKernelTests
             Assert.Equal(0, guard.ReserveHeld);
 
         // Verification still works.
-        var found = LogVerifier.Verify(new PosixFileLayer(), Path.Combine(disk.Folder, "shard-0000"));
+        var found = LogVerifier.Verify(Platform.Files, Path.Combine(disk.Folder, "shard-0000"));
         Assert.Equal((true, new Lsn(50)), (found.Opens, found.Last));
 
         disk.MakeWritable();
@@ -180,7 +180,7 @@ public sealed class RealKernelTests
     [Fact]
     public void An_overlong_path_is_not_mistaken_for_a_missing_file()
     {
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         var path = "/tmp/" + new string('x', 300) + "/node.state";
         Assert.Equal(StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.FileExists(path)).Failure);
         Assert.Equal(
@@ -198,7 +198,7 @@ public sealed class RealKernelTests
     public void An_unreadable_device_gives_a_typed_error()
     {
         // Nothing is mapped at the start of a process's memory: the kernel answers EIO.
-        using var file = new PosixFileLayer().Open("/proc/self/mem", FileOpening.Read);
+        using var file = Platform.Files.Open("/proc/self/mem", FileOpening.Read);
         var error = Assert.Throws<StorageFailedException>(() => file.Read(0, new byte[16]));
         Assert.Equal((StorageFailure.Io, 5, "read"), (error.Failure, error.Errno, error.Operation));
         Assert.False(error.IsTransient);
@@ -219,11 +219,11 @@ public sealed class RealKernelTests
     [InlineData(116, StorageFailure.Io, false)]
     public void Error_numbers_map_to_their_failure_kinds(int errno, StorageFailure failure, bool isTransient)
     {
-        var error = Libc.Error("write", "/some/file", errno);
+        var error = FileErrors.Of("write", "/some/file", errno);
         Assert.Equal((failure, errno, isTransient), (error.Failure, error.Errno, error.IsTransient));
         Assert.StartsWith("write /some/file: ", error.Message, StringComparison.Ordinal);
-        Assert.False(Libc.Error("sync", "/some/file", errno).IsTransient);
-        Assert.False(Libc.Error("sync folder", "/some", errno).IsTransient);
+        Assert.False(FileErrors.Of("sync", "/some/file", errno).IsTransient);
+        Assert.False(FileErrors.Of("sync folder", "/some", errno).IsTransient);
     }
 
     [Fact]

@@ -242,7 +242,7 @@ public sealed class LogCountTests
     /// <summary>The real files; reads of segments are counted.</summary>
     private sealed class ReadCounts(string folder) : IFileLayer
     {
-        private readonly PosixFileLayer _files = new();
+        private readonly ISystemFiles _files = Platform.Files;
 
         public int Reads { get; set; }
 

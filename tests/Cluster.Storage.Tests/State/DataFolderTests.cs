@@ -52,9 +52,9 @@ public sealed partial class DataFolderTests : IDisposable
     {
         var files = new SimulatedFileLayer();
         DurableFolder.Ensure(files, "/data");
-        files.Fault = call => Libc.Error(call.Name, call.Path, Libc.EACCES);
+        files.Fault = call => FileErrors.Of(call.Name, call.Path, Libc.EACCES);
         DurableFolder.Ensure(files, "/data");
-        files.Fault = call => Libc.Error(call.Name, call.Path, Libc.EIO);
+        files.Fault = call => FileErrors.Of(call.Name, call.Path, Libc.EIO);
         Assert.Throws<StorageFailedException>(() => DurableFolder.Ensure(files, "/data"));
     }
 
@@ -63,7 +63,7 @@ public sealed partial class DataFolderTests : IDisposable
     {
         const UnixFileMode Shared = ReadWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute;
         File.SetUnixFileMode(_root, Shared);
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         using var existing = DataFolderLock.Acquire(_root);
         using var created = DataFolderLock.Acquire(Path.Combine(_root, "data/node"));
         files.CreateFolder(Path.Combine(_root, "other/shard"));
@@ -82,7 +82,7 @@ public sealed partial class DataFolderTests : IDisposable
     {
         var path = Path.Combine(_root, "file");
         File.WriteAllText(path, "");
-        Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => new PosixFileLayer().SyncFolder(path)).Errno);
+        Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => Platform.Files.SyncFolder(path)).Errno);
     }
 
     [LibraryImport("libc", EntryPoint = "dup")]

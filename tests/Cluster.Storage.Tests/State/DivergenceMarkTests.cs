@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 using Xunit;
 
@@ -12,7 +11,7 @@ public sealed class DivergenceMarkTests
     [Fact]
     public void A_mark_of_version_1_is_read() =>
         Assert.Equal(
-            Mark, DivergenceMark.Read(new PosixFileLayer(), Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
+            Mark, DivergenceMark.Read(Platform.Files, Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
 
     [Fact]
     public void A_written_mark_is_read_back()
@@ -20,7 +19,7 @@ public sealed class DivergenceMarkTests
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try
         {
-            var files = new PosixFileLayer();
+            var files = Platform.Files;
             Assert.Null(DivergenceMark.Read(files, folder));
             Mark.Write(files, folder);
             Assert.Equal(Mark, DivergenceMark.Read(files, folder));
@@ -37,7 +36,7 @@ public sealed class DivergenceMarkTests
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try
         {
-            var files = new PosixFileLayer();
+            var files = Platform.Files;
             Mark.Write(files, folder);
             string path = Path.Combine(folder, DivergenceMark.FileName);
             byte[] whole = File.ReadAllBytes(path);

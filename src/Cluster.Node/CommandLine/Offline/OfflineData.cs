@@ -4,7 +4,6 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 using Cluster.Node.Hosting;
 using Cluster.Storage;
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
@@ -70,7 +69,7 @@ internal static class OfflineData
     /// <summary>Whether the saved topology has other nodes, which may hold the folder's shards too.</summary>
     public static bool HasPeers(string dataFolder)
     {
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         return new BootstrapFile(files, dataFolder).Load().Committed is { } topology
             ? topology.Nodes.Length > 1
             : NodeStateFile.Inspect(files, dataFolder)?.ClusterId is not null;

@@ -1,5 +1,4 @@
 using Cluster.Node.Hosting;
-using Cluster.Storage.Files;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Node.CommandLine;
@@ -29,7 +28,7 @@ internal static class SnapshotLeftovers
 
         foreach (string shard in shards)
         {
-            foreach (var (name, text, opens) in SnapshotReview.Of(new PosixFileLayer(), Path.Combine(dataFolder, shard)))
+            foreach (var (name, text, opens) in SnapshotReview.Of(Platform.Files, Path.Combine(dataFolder, shard)))
             {
                 output.WriteLine($"{name}: {text}");
                 whole &= opens;

@@ -3,7 +3,6 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Hosting;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Files;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 
@@ -15,7 +14,7 @@ internal static class StateFilesCheck
     /// <summary>Prints one line per file. Returns false if a file is unreadable or refers to something missing.</summary>
     public static bool Write(string dataFolder, TextWriter output)
     {
-        var files = new PosixFileLayer();
+        var files = Platform.Files;
         Guid? cluster = null;
         bool whole = Judge(NodeStateFile.FileName, output, () =>
         {

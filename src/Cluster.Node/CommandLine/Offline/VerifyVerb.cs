@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Cluster.Storage;
-using Cluster.Storage.Files;
 using Cluster.Storage.Repair;
 
 namespace Cluster.Node.CommandLine;
@@ -66,8 +65,8 @@ internal static class VerifyVerb
         {
             void Show(long done, long total) => progress.Show(name, done, total);
             var found = isOfPlugin
-                ? LogVerifier.VerifyPluginLog(new PosixFileLayer(), folder, Show, cancellation)
-                : LogVerifier.Verify(new PosixFileLayer(), folder, Show, cancellation);
+                ? LogVerifier.VerifyPluginLog(Platform.Files, folder, Show, cancellation)
+                : LogVerifier.Verify(Platform.Files, folder, Show, cancellation);
             opens = found.Opens;
             text = Describe(found);
         }

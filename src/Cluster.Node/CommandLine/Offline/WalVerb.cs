@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Cluster.Storage;
-using Cluster.Storage.Files;
 using Cluster.Storage.Repair;
 
 namespace Cluster.Node.CommandLine;
@@ -55,7 +54,7 @@ internal static class WalVerb
     {
         try
         {
-            return StorageDump.Write(new PosixFileLayer(), path, output, records, cancellation) ? ExitCode.Ok : ExitCode.Failed;
+            return StorageDump.Write(Platform.Files, path, output, records, cancellation) ? ExitCode.Ok : ExitCode.Failed;
         }
         catch (StorageException e)
         {

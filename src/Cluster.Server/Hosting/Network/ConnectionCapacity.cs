@@ -1,9 +1,7 @@
-using System.Runtime.InteropServices;
-
 namespace Cluster.Node.Hosting;
 
 /// <summary>The connection limits of both ports, chosen to leave file descriptors for storage and peers.</summary>
-internal readonly partial record struct ConnectionCapacity(int Clients, int Http)
+internal readonly record struct ConnectionCapacity(int Clients, int Http)
 {
     private const int HttpMax = 1024;
     private const int ConnectionsMin = 8;
@@ -25,15 +23,4 @@ internal readonly partial record struct ConnectionCapacity(int Clients, int Http
     /// <summary>How many segments and data files may be open at once: that quarter, and the active segments.</summary>
     public static int FilesOf(int shards, long descriptors) =>
         shards + (int)Math.Max((descriptors - ProcessDescriptors - shards * ShardDescriptors) / 4, FilesMin);
-
-    /// <summary>RLIMIT_NOFILE. The runtime has raised it to the hard limit.</summary>
-    public static long DescriptorsOfProcess()
-    {
-        Span<nuint> softAndHard = stackalloc nuint[2];
-        bool isKnown = GetLimit(OperatingSystem.IsLinux() ? 7 : 8, softAndHard) == 0;
-        return isKnown ? (long)Math.Min((ulong)softAndHard[0], int.MaxValue) : int.MaxValue;
-    }
-
-    [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int GetLimit(int resource, Span<nuint> limits);
 }

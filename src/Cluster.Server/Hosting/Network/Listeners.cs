@@ -141,7 +141,7 @@ internal sealed class Listeners : IAsyncDisposable
     {
         // The Sentinel port takes as many clients as the port for data.
         int ports = settings.SentinelPort > 0 ? 2 : 1;
-        long descriptors = ConnectionCapacity.DescriptorsOfProcess() / ports;
+        long descriptors = Platform.DescriptorsMax / ports;
         var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
         int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);
         resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = clients })

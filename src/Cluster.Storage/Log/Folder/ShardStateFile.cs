@@ -25,7 +25,11 @@ internal readonly record struct ShardFolderState(
     /// Whether a process with this boot id must assume that acknowledged records are missing. That is so if the state is already marked, or
     /// if the fsync mode was weak and the machine rebooted without a clean close.
     /// </summary>
-    public bool IsDoubtfulAfter(Guid bootId) => Doubtful || (Fsync != FsyncMode.Always && !ClosedCleanly && BootId != bootId);
+    public bool IsDoubtfulAfter(Guid bootId) =>
+        Doubtful || (Fsync != FsyncMode.Always && !ClosedCleanly && (BootId != bootId || bootId == Guid.Empty));
+
+    /// <summary>An empty id is unknown, so it may stand for the same boot as well as for another.</summary>
+    internal bool MayBeOfBoot(Guid bootId) => BootId == bootId || BootId == Guid.Empty || bootId == Guid.Empty;
 
     private const byte CleanFlag = 1;
     private const byte DoubtFlag = 2;

@@ -76,7 +76,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
     /// </summary>
     private bool MayHaveUnsyncedPages(in ShardFolderState state) =>
         options.NodeState?.IsPoisoned(options.Shard) == true
-        || (!state.ClosedCleanly && state.BootId == options.Environment.BootId);
+        || (!state.ClosedCleanly && state.MayBeOfBoot(options.Environment.BootId));
 
     /// <summary>A log without segments continues from the floor.</summary>
     private void BeginAt(LogFloor floor)

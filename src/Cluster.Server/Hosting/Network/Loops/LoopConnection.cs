@@ -52,9 +52,7 @@ internal sealed class LoopConnection : IDuplexPipe, IDisposable
     /// <summary>Any thread. Resets the connection, which ends its reads and flushes.</summary>
     public void Abort()
     {
-        if (Interlocked.Exchange(ref _isClosed, 1) == 1) return;
-        _socket.Close(timeout: 0);
-        _stream.Dispose();
+        if (Interlocked.Exchange(ref _isClosed, 1) == 0) _stream.Abort();
     }
 
     /// <summary>Only after the reader and the writer have ended.</summary>

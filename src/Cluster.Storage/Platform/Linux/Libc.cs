@@ -28,9 +28,7 @@ internal static partial class Libc
     public const int EOPNOTSUPP = 95;
     public const int EDQUOT = 122;
 
-    public const int LOCK_EX = 2;
-    public const int LOCK_NB = 4;
-    public const int LOCK_UN = 8;
+    public const int TCP_NOTSENT_LOWAT = 25;
 
     public const int O_RDONLY = 0;
     public const int O_RDWR = 2;
@@ -68,20 +66,8 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     public static partial int SyncRange(SafeFileHandle file, long offset, long length, int flags);
 
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    public static partial int Sync(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Open(string path, int flags);
-
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Open(string path, int flags, int mode);
-
-    [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int MakeFolder(string path, int mode);
-
-    [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
-    public static partial int Close(int descriptor);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     public static unsafe partial nint Write(SafeFileHandle file, byte* buffer, nint count, long offset);
@@ -104,41 +90,4 @@ internal static partial class Libc
     /// <summary>Returns the error number instead of setting it.</summary>
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
-
-    [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Rename(string from, string to);
-
-    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
-    public static partial int Lock(SafeFileHandle file, int operation);
-
-    public const int CLOCK_BOOTTIME = 7;
-
-    [StructLayout(LayoutKind.Sequential)]
-    public struct TimeSpec
-    {
-        public long Seconds;
-        public long Nanoseconds;
-    }
-
-    /// <summary>Reads memory shared by the kernel in tens of nanoseconds, so it needs no GC transition.</summary>
-    [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    [SuppressGCTransition]
-    public static partial int ClockGetTime(int clock, out TimeSpec time);
-
-    /// <summary>Converts the last call's error number to an exception.</summary>
-    public static StorageFailedException LastError(string operation, string path) =>
-        Error(operation, path, Marshal.GetLastPInvokeError());
-
-    public static StorageFailedException Error(string operation, string path, int errno, Exception? inner = null) =>
-        new(KindOf(errno), operation, path, errno, inner);
-
-    private static StorageFailure KindOf(int errno) => errno switch
-    {
-        ENOSPC or EDQUOT => StorageFailure.NoSpace,
-        EROFS or EACCES or EPERM => StorageFailure.NotWritable,
-        EMFILE or ENFILE => StorageFailure.TooManyFiles,
-        ENOENT or ENOTDIR => StorageFailure.Missing,
-        ENAMETOOLONG or ELOOP => StorageFailure.BadPath,
-        _ => StorageFailure.Io,
-    };
 }

@@ -1,9 +1,10 @@
+using System.Diagnostics;
 using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Time;
 
 /// <summary>
-/// A monotonic clock that keeps running while the machine is suspended (CLOCK_BOOTTIME). The runtime's clock stops during a suspend, so a
+/// A monotonic clock that keeps running while the machine is suspended. Except on Windows, the runtime's clock stops during a suspend, so a
 /// lease measured with it would last too long. Wall time and timers are the system's.
 /// </summary>
 public sealed class BootClock : TimeProvider
@@ -17,11 +18,13 @@ public sealed class BootClock : TimeProvider
     /// <summary>Null where the system has no such clock.</summary>
     public static BootClock? Instance { get; } = IsAvailable() ? new BootClock() : null;
 
-    public override long TimestampFrequency => NanosPerSecond;
+    public override long TimestampFrequency => OperatingSystem.IsWindows() ? Stopwatch.Frequency : NanosPerSecond;
 
     public override long GetTimestamp()
     {
-        Libc.ClockGetTime(Libc.CLOCK_BOOTTIME, out var time);
+        if (OperatingSystem.IsWindows())
+            return Stopwatch.GetTimestamp();
+        Unix.ClockGetTime(Unix.BootClock, out var time);
         return time.Seconds * NanosPerSecond + time.Nanoseconds;
     }
 
@@ -29,7 +32,7 @@ public sealed class BootClock : TimeProvider
     {
         try
         {
-            return OperatingSystem.IsLinux() && Libc.ClockGetTime(Libc.CLOCK_BOOTTIME, out _) == 0;
+            return OperatingSystem.IsWindows() || Unix.ClockGetTime(Unix.BootClock, out _) == 0;
         }
         catch (Exception e) when (e is DllNotFoundException or EntryPointNotFoundException)
         {

@@ -14,7 +14,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
 
     public string Path => path;
 
-    public long Length => PosixFileLayer.Run("measure", path, () => RandomAccess.GetLength(handle));
+    public long Length => FileErrors.Run("measure", path, () => RandomAccess.GetLength(handle));
 
     public int Read(long offset, Span<byte> destination)
     {
@@ -27,7 +27,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
                 if (count == 0)
                     break;
                 if (count < 0 && Marshal.GetLastPInvokeError() != Libc.EINTR)
-                    throw Libc.LastError("read", path);
+                    throw FileErrors.Last("read", path);
                 done += (int)Math.Max(count, 0);
             }
         }
@@ -88,7 +88,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
             {
                 if (Marshal.GetLastPInvokeError() == Libc.EINTR)
                     continue;
-                throw Libc.LastError("write", path);
+                throw FileErrors.Last("write", path);
             }
 
             if (written < length)
@@ -105,7 +105,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
         while (Libc.DataSync(handle) != 0)
         {
             if (Marshal.GetLastPInvokeError() != Libc.EINTR)
-                throw Libc.LastError(StorageFailedException.SyncOperation, path);
+                throw FileErrors.Last(StorageFailedException.SyncOperation, path);
         }
 
         DiskCounters.CountSync(TimeProvider.System.GetElapsedTime(began));
@@ -118,7 +118,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
         while (Libc.Truncate(handle, length) != 0)
         {
             if (Marshal.GetLastPInvokeError() != Libc.EINTR)
-                throw Libc.LastError("truncate", path);
+                throw FileErrors.Last("truncate", path);
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
             if (error == Libc.EINTR)
                 continue;
             if (error != Libc.EOPNOTSUPP)
-                throw Libc.Error("allocate", path, error);
+                throw FileErrors.Of("allocate", path, error);
             Truncate(Math.Max(length, Length));
             return;
         }
@@ -158,7 +158,7 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
             if (count == 0)
                 throw new StorageFailedException(StorageFailure.ShortWrite, "write", path);
             if (count < 0 && Marshal.GetLastPInvokeError() != Libc.EINTR)
-                throw Libc.LastError("write", path);
+                throw FileErrors.Last("write", path);
             done += (int)Math.Max(count, 0);
         }
     }

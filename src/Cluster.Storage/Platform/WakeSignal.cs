@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log;
 
@@ -17,8 +16,8 @@ internal sealed unsafe partial class WakeSignal
     /// <summary>The kernel knows the word by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
-    /// <summary>Another system would take the number of the call for one of its own.</summary>
-    public WakeSignal() => PosixFileLayer.RequirePlatform();
+    /// <summary>The portable form waits on this instead. A release that comes after a timeout ends the next wait early.</summary>
+    private readonly SemaphoreSlim? _portable = Platform.IsPortable ? new SemaphoreSlim(0) : null;
 
     /// <summary>The C library has no function for it.</summary>
     public static long FutexCallOf(Architecture processor) =>
@@ -26,7 +25,11 @@ internal sealed unsafe partial class WakeSignal
 
     public void Set()
     {
-        if (Interlocked.Exchange(ref _state[0], Signaled) == Waiting)
+        if (Interlocked.Exchange(ref _state[0], Signaled) != Waiting)
+            return;
+        if (_portable is not null)
+            _portable.Release();
+        else
             _ = Call(FutexCall, ref _state[0], WakePrivate, 1, null);
     }
 
@@ -36,7 +39,10 @@ internal sealed unsafe partial class WakeSignal
         if (Interlocked.CompareExchange(ref _state[0], Waiting, Idle) == Idle)
         {
             var time = stackalloc long[] { millis / 1000, millis % 1000 * 1_000_000L };
-            _ = Call(FutexCall, ref _state[0], WaitPrivate, Waiting, millis == Timeout.Infinite ? null : time);
+            if (_portable is not null)
+                _portable.Wait(millis);
+            else
+                _ = Call(FutexCall, ref _state[0], WaitPrivate, Waiting, millis == Timeout.Infinite ? null : time);
         }
 
         Interlocked.Exchange(ref _state[0], Idle);

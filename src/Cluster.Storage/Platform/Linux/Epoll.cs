@@ -1,11 +1,12 @@
 using System.ComponentModel;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>Linux's epoll, edge-triggered, with an eventfd that ends a wait. One thread waits, and any thread may wake it.</summary>
-public sealed unsafe partial class Epoll : IDisposable
+public sealed unsafe partial class Epoll : IDisposable, IPoller
 {
     public const uint Readable = 0x1;
     public const uint Writable = 0x4;
@@ -68,6 +69,18 @@ public sealed unsafe partial class Epoll : IDisposable
     {
         _epoll.Dispose();
         _wake.Dispose();
+    }
+
+    void IPoller.Add(Socket socket, long key) => Add(socket.SafeHandle, key);
+
+    void IPoller.Arm(long key, uint flags)
+    {
+        // The kernel reports every edge.
+    }
+
+    void IPoller.Remove(long key)
+    {
+        // Closing the socket does.
     }
 
     private void Add(SafeHandle descriptor, uint flags, long key)

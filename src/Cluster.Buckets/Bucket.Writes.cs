@@ -43,6 +43,10 @@ public sealed partial class Bucket
 
     internal void ReleaseWriter() => _writer.Release();
 
+    /// <summary>One write of a <see cref="WriteGroup"/>.</summary>
+    internal BucketTransaction BeginPart(PageTransaction pages, Catalog catalog, CancellationToken cancellation) =>
+        new(this, pages, new DocumentWriter(pages, catalog, _options, cancellation)) { IsPart = true };
+
     internal void Commit(PageTransaction pages, Catalog catalog)
     {
         catalog.Write(pages.Meta);

@@ -18,7 +18,7 @@ public sealed partial class Bucket : IDisposable
         options.Validate();
         var files = options.Files ?? Platform.Files;
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
-        _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray());
+        _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
         (_options, Types) = (options, new TypedDocuments(options.Json, options.NativeValues));
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
     }

@@ -37,6 +37,21 @@ public enum BucketError
 
     /// <summary>A write over HTTP matched another number of documents than it expected.</summary>
     UnexpectedCount,
+
+    /// <summary>The cluster could not serve the request in time. Nothing was written.</summary>
+    Unavailable,
+
+    /// <summary>The write may or may not have been committed.</summary>
+    UnknownOutcome,
+
+    /// <summary>The cluster has no such bucket or route.</summary>
+    NotFound,
+
+    /// <summary>The credentials are wrong, or lack the right.</summary>
+    Denied,
+
+    /// <summary>The time in a request's id is outside the span of which the bucket has receipts.</summary>
+    StaleRequest,
 }
 
 public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)
@@ -48,6 +63,15 @@ public sealed class BucketException(BucketError error, string message, Exception
 
     /// <summary>When several documents are inserted: the position of the rejected one, from 0.</summary>
     public int? DocumentIndex { get; init; }
+
+    /// <summary>In a transaction of commands: the position of the rejected one, from 0.</summary>
+    public int? CommandIndex { get; init; }
+
+    /// <summary>With <see cref="BucketError.StaleRequest"/>: the time for a new id, in Unix milliseconds.</summary>
+    internal long? BucketTime { get; init; }
+
+    /// <summary>A write was refused for what it asks, so its receipt keeps that answer.</summary>
+    internal bool IsFinal => Error is BucketError.InvalidInput or BucketError.DuplicateKey or BucketError.UnexpectedCount;
 
     internal static BucketException Invalid(string message) => new(BucketError.InvalidInput, message);
 

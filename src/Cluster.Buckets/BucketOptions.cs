@@ -62,6 +62,9 @@ public sealed record BucketOptions
     /// <summary>A cluster stays with the first version while it may have nodes that read no other.</summary>
     internal Func<KeyVersion> NewIndexes { get; init; } = () => KeyVersion.Second;
 
+    /// <summary>Whether deltas may copy bytes within a page, which release 0.2.0 cannot read.</summary>
+    internal Func<bool>? AllowsCopies { get; init; }
+
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Gets the batches of each transaction before it commits. An exception rolls the transaction back.</summary>

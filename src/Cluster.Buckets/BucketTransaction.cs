@@ -17,6 +17,11 @@ public sealed class BucketTransaction : IDisposable
     internal BucketTransaction(Bucket bucket, PageTransaction pages, DocumentWriter writer) =>
         (_bucket, _pages, _writer) = (bucket, pages, writer);
 
+    internal PageTransaction Pages => _pages;
+
+    /// <summary>A <see cref="WriteGroup"/> commits it or rolls it back.</summary>
+    internal bool IsPart { get; init; }
+
     internal DocumentWriter Writer =>
         _writer ?? throw new InvalidOperationException("The transaction has ended: it was committed or rolled back, or a write failed.");
 
@@ -27,15 +32,19 @@ public sealed class BucketTransaction : IDisposable
 
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
-    public bool Replace<T>(BsonValue id, T document, bool upsert = false) => Write(writer =>
+    public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
+        ReplaceLoaded(id, document, upsert, _bucket.Types.StoredIdOf(document, id));
+
+    /// <param name="loadedId">For a mapped object: the document whose _id it keeps, and the types of its unchanged values.</param>
+    internal bool ReplaceLoaded<T>(BsonValue id, T document, bool upsert, BsonValue? loadedId) => Write(writer =>
     {
         var replacement = new BsonDocument(_bucket.Types.ToDocument(document).Elements);
         if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => name is "$set" or "$unset" or "$inc"))
             throw BucketException.Invalid("a replacement is a whole document; for $set and $unset, use an update");
-        if (TypedDocuments.IsMapped(document))
+        if (loadedId is not null)
         {
             if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
-            var stored = Get(_bucket.Types.StoredIdOf(document, id)) ?? new BsonDocument(RawBson.IdName, id);
+            var stored = Get(loadedId) ?? new BsonDocument(RawBson.IdName, id);
             StoredTypes.Restore(replacement, stored);
             id = stored[RawBson.IdName];
         }
@@ -91,6 +100,7 @@ public sealed class BucketTransaction : IDisposable
         CheckNotWriting();
         if (_writer is null) return;
         _writer = null;
+        if (IsPart) return;
         _pages.Dispose();
         _bucket.ReleaseWriter();
     }

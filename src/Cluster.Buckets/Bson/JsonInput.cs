@@ -9,7 +9,7 @@ namespace Cluster.Buckets;
 internal static class JsonInput
 {
     /// <summary>Leaves room for a request and a type wrapper around the deepest document.</summary>
-    private static readonly JsonReaderOptions Options = new() { MaxDepth = RawBson.DepthMax + 8, AllowMultipleValues = true };
+    public static readonly JsonReaderOptions Options = new() { MaxDepth = RawBson.DepthMax + 8, AllowMultipleValues = true };
 
     public static BsonDocument ParseDocument(string json) => AsDocument(Parse(Encoding.UTF8.GetBytes(json)), "the JSON text");
 
@@ -17,41 +17,43 @@ internal static class JsonInput
         value as BsonDocument ?? throw BucketException.Invalid($"{what} must be an object, not {value.BsonType}");
 
     /// <param name="exact">Keep a fraction as a decimal if a double would lose digits.</param>
-    public static BsonValue Parse(ReadOnlyMemory<byte> json, bool exact = false) =>
-        ParseValues(json, exact) is [var value] ? value : throw BucketException.Invalid("invalid JSON: expected exactly one value");
-
-    /// <summary>Reads any number of objects, or arrays of objects.</summary>
-    public static BsonArray ParseMany(ReadOnlyMemory<byte> json) =>
-        new(ParseValues(json, exact: false).SelectMany(value => value as BsonArray ?? [value])
-            .Select(item => AsDocument(item, "a document")));
-
-    private static List<BsonValue> ParseValues(ReadOnlyMemory<byte> json, bool exact)
+    public static BsonValue Parse(ReadOnlyMemory<byte> json, bool exact = false)
     {
-        if (json.Span is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]) throw BucketException.Invalid("the text is UTF-16; convert it to UTF-8");
         try
         {
-            var values = new List<BsonValue>();
-            var reader = new Utf8JsonReader(json.Span.StartsWith(Encoding.UTF8.Preamble) ? json.Span[3..] : json.Span, Options);
-            while (reader.Read())
-            {
-                using var parsed = JsonDocument.ParseValue(ref reader);
-                values.Add(Convert(parsed.RootElement, exact));
-            }
-
-            return values;
+            var reader = new Utf8JsonReader(WithoutPreamble(json).Span, Options);
+            using var parsed = reader.Read() ? JsonDocument.ParseValue(ref reader) : null;
+            if (parsed is null || reader.Read()) throw BucketException.Invalid("invalid JSON: expected exactly one value");
+            return Convert(parsed.RootElement, exact);
         }
         catch (JsonException e)
         {
-            string place = $"{(e.LineNumber > 0 ? $"line {e.LineNumber + 1}, " : "")}byte {e.BytePositionInLine + 1}";
-            string cause = e.Message.Split([" LineNumber: ", " which is not supported in this mode"], StringSplitOptions.None)[0];
-            throw BucketException.Invalid($"invalid JSON at {place}: {cause}");
+            throw BucketException.Invalid(Describe(e));
         }
-        catch (Exception e) when (e is FormatException or InvalidOperationException or OverflowException or ArgumentException
-            or BsonException)
+        catch (Exception e) when (IsBadValue(e))
         {
             throw BucketException.Invalid($"invalid JSON: {e.Message}");
         }
     }
+
+    public static ReadOnlyMemory<byte> WithoutPreamble(ReadOnlyMemory<byte> json) => json.Span switch
+    {
+        [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] => throw BucketException.Invalid("the text is UTF-16; convert it to UTF-8"),
+        [0xEF, 0xBB, 0xBF, ..] => json[3..],
+        _ => json,
+    };
+
+    public static string Describe(JsonException e)
+    {
+        string place = $"{(e.LineNumber > 0 ? $"line {e.LineNumber + 1}, " : "")}byte {e.BytePositionInLine + 1}";
+        string cause = e.Message.Split([" LineNumber: ", " which is not supported in this mode"], StringSplitOptions.None)[0];
+        // The reader quotes all the text after a wrong literal.
+        if (cause.Length > 300) cause = $"{string.Concat(cause.EnumerateRunes().Take(40))}...' is an invalid JSON literal.";
+        return $"invalid JSON at {place}: {cause}";
+    }
+
+    private static bool IsBadValue(Exception e) =>
+        e is FormatException or InvalidOperationException or OverflowException or ArgumentException or BsonException;
 
     private static BsonValue Convert(JsonElement element, bool exact) => element.ValueKind switch
     {
@@ -75,17 +77,36 @@ internal static class JsonInput
             if (document.ElementCount == 0 && name is "$oid" or "$date" or "$numberInt" or "$numberLong" or "$numberDouble"
                 or "$numberDecimal" or "$binary" or "$uuid" or "$timestamp" or "$regularExpression" or "$code" or "$minKey" or "$maxKey")
                 return Unwrap(element, name, property.Value);
-            document.Add(name, Convert(property.Value, exact));
+            try
+            {
+                document.Add(name, Convert(property.Value, exact));
+            }
+            catch (Exception e) when (IsBadValue(e))
+            {
+                throw BucketException.Invalid($"invalid JSON in the field {name}: {e.Message}");
+            }
         }
 
-        return document;
+        return document.ElementCount == 1 && document[0] is BsonString text
+            ? FromLiteDb(document.GetElement(0).Name, text.Value) ?? document
+            : document;
     }
+
+    private static BsonValue? FromLiteDb(string name, string text) => (name, text) switch
+    {
+        ("$guid", _) when Guid.TryParse(text, out var uuid) => new BsonBinaryData(uuid, GuidRepresentation.Standard),
+        ("$minValue", "1") => BsonMinKey.Value,
+        ("$maxValue", "1") => BsonMaxKey.Value,
+        _ => null,
+    };
 
     private static BsonValue Unwrap(JsonElement wrapper, string name, JsonElement value) =>
         (name, value.ValueKind, wrapper.GetPropertyCount()) switch
         {
             ("$date", JsonValueKind.String, 1) => IsoDate.Parse(value.GetString(), name),
             ("$date", JsonValueKind.Number, 1) => new BsonDateTime(value.GetInt64()),
+            ("$binary", JsonValueKind.String, 1) => new BsonBinaryData(value.GetBytesFromBase64()), // LiteDB
+            ("$oid", JsonValueKind.String, 1) => ObjectId.Parse(value.GetString()),
             ("$numberDouble", JsonValueKind.String, 1) => ParseDouble(value.GetString()!),
             _ => BsonDocument.Parse($"{{\"v\":{wrapper.GetRawText()}}}")[0],
         };

@@ -27,7 +27,7 @@ internal sealed class BucketArguments(BsonDocument values)
         ? ChangeCursor.TryParse(value.ToString()!) ?? throw Needs(name, "the cursor or the sequence of a change")
         : null;
 
-    public BucketQuery Query(bool needsFilter) => new(needsFilter || Optional("filter") is not null ? Document("filter") : [])
+    public BucketQuery Query(bool needsFilter) => Selection(needsFilter) with
     {
         Sort = Fields("sort") is { } sort ? string.Join(',', sort) : null,
         Offset = Number("offset") ?? 0,
@@ -45,6 +45,10 @@ internal sealed class BucketArguments(BsonDocument values)
 
     private static BucketException Needs(string name, string what) => BucketException.Invalid($"\"{name}\" must be {what}");
 
+    private BucketQuery Selection(bool needsFilter) => !values.Contains("filter") && values.Contains("byId")
+        ? BucketQuery.ById(Required("byId"))
+        : new(needsFilter || Optional("filter") is not null ? Document("filter") : []);
+
     private string[]? Fields(string name) => Optional(name) switch
     {
         null => null,
@@ -53,7 +57,7 @@ internal sealed class BucketArguments(BsonDocument values)
         _ => throw Needs(name, name == "sort" ? "fields in the form \"city,-age\"" : "fields in the form \"city,age\""),
     };
 
-    private BsonValue? Optional(string name)
+    public BsonValue? Optional(string name)
     {
         _known.Add(name);
         return values.TryGetValue(name, out var value) && !value.IsBsonNull ? value : null;

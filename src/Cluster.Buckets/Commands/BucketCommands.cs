@@ -14,6 +14,9 @@ internal static class BucketCommands
 
     public static readonly string[] Reads = ReadNames.Split(' '), Writes = WriteNames.Split(' ');
 
+    /// <summary>Replies do not depend on the options for the application's types.</summary>
+    public static readonly TypedDocuments Replies = new(null, native: false);
+
     private const int ChangesMax = 10_000;
 
     public static bool MayCreate(string name) => name is "insert" or "replace" or "index" or "transaction";
@@ -24,6 +27,15 @@ internal static class BucketCommands
         var command = Parse(name, arguments);
         arguments.RejectUnknown();
         return command;
+    }
+
+    /// <summary>For every write but a vacuum, which shares no transaction.</summary>
+    public static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BsonDocument values)
+    {
+        var arguments = new BucketArguments(values);
+        var write = ParseWhole(name, arguments);
+        arguments.RejectUnknown();
+        return write;
     }
 
     private static BucketCommand Parse(string name, BucketArguments arguments)
@@ -48,19 +60,27 @@ internal static class BucketCommands
                     if (name == "vacuum") bucket.Vacuum(cancellation);
                     return bucket.Status;
                 });
-            case "transaction":
-                var steps = arguments.Documents("commands").ConvertAll(ParseStep);
-                return Reply((bucket, cancellation) =>
-                    bucket.Write(open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open)))), cancellation));
             default:
-                var write = ParseWrite(name, arguments);
-                return Reply((bucket, cancellation) =>
-                {
-                    // An index on a mistyped name would otherwise look like a success.
-                    bool isNew = name == "index" && bucket.Sequence == 0;
-                    return bucket.Write(write, cancellation).Add("newBucket", true, isNew && bucket.Sequence > 0);
-                });
+                var write = ParseWhole(name, arguments);
+                return Reply((bucket, cancellation) => bucket.Write(write, cancellation));
         }
+    }
+
+    private static Func<BucketTransaction, BsonDocument> ParseWhole(string name, BucketArguments arguments)
+    {
+        if (name == "transaction")
+        {
+            var steps = arguments.Documents("commands").ConvertAll(ParseStep);
+            return open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open))));
+        }
+
+        var write = ParseWrite(name, arguments);
+        return open =>
+        {
+            // An index on a mistyped name would otherwise look like a success.
+            bool isNew = name == "index" && open.Pages.PageCount == 0;
+            return write(open).Add("newBucket", true, isNew && open.Pages.PageCount > 0);
+        };
     }
 
     private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step)
@@ -80,7 +100,8 @@ internal static class BucketCommands
                 return transaction => new("ids", new BsonArray(transaction.InsertMany(documents)));
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
-                return transaction => new("existed", transaction.Replace(id, document, upsert));
+                var loadedId = arguments.Optional("loadedId");
+                return transaction => new("existed", transaction.ReplaceLoaded(id, document, upsert, loadedId));
             case "update" or "delete":
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
                 if (name == "delete") return transaction => new("deleted", Expect(transaction.Delete(query), expected));
@@ -102,7 +123,7 @@ internal static class BucketCommands
         : throw new BucketException(BucketError.UnexpectedCount, $"the filter matches {matches} documents, not {expected}");
 
     private static BucketCommand Reply(Func<Bucket, CancellationToken, object> run) =>
-        (bucket, cancellation) => [bucket.Types.Encode(run(bucket, cancellation))];
+        (bucket, cancellation) => [Replies.Encode(run(bucket, cancellation))];
 
     private static byte[] Describe(BucketChange change) => RawBson.Encode(new BsonDocument
     {

@@ -13,7 +13,8 @@ internal static class BucketVerifier
             var (_, counters, indexes) = Catalog.Read(pages);
             var trees = new TreeVerifier(pages, cancellation);
             Require(trees.CheckTree(counters.DocumentRoot) == counters.Documents, "the number of documents is wrong");
-            Require(trees.CheckTree(counters.ChangeRoot) == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
+            long changes = trees.CheckTree(counters.ChangeRoot) - Receipts.CountEntries(pages, counters.ChangeRoot);
+            Require(changes == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
             long entries = indexes.Sum(index => trees.CheckTree(index.Root));
             trees.CheckRemainingPages();
             Require(CheckDocuments(pages, counters, indexes, cancellation) == entries, "an index has entries without a document");

@@ -140,7 +140,7 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>A bucket gets its first pages with its first write. Until then it can become a replica of any other.</summary>
-    private void Initialize()
+    public void Initialize()
     {
         if (_pages.PageCount > 0) return;
         (_counters.DocumentRoot, _counters.ChangeRoot) = (_trees.Create(PageType.Data), _trees.Create(PageType.Data));

@@ -13,13 +13,19 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     /// <summary>The sequences of pages from a primary. Those pages are already sealed.</summary>
     private readonly Dictionary<int, long> _received = [];
 
+    /// <summary>The changes before the savepoint. They stay in memory, so the WAL has only what a rollback to it drops.</summary>
+    private readonly Dictionary<int, Page> _saved = [];
+    private int _savedPageCount;
+
     public CommitId Before => before.Commit;
 
     public CommitId After { get; } = new(generation, before.Commit.Sequence + 1);
 
     public int PageCount { get; private set; } = before.PageCount;
 
-    public bool HasChanges => _dirty.Count > 0 || pager.Wal.Uncommitted.Count > 0;
+    public bool HasChanges => _dirty.Count + _saved.Count > 0 || pager.Wal.Uncommitted.Count > 0;
+
+    public bool CanSave => pager.Wal.Uncommitted.Count == 0 && _dirty.Count + _saved.Count <= pager.DirtyPagesMax;
 
     public IEnumerable<int> ChangedPages => _dirty.Keys.Union(pager.Wal.Uncommitted.Keys);
 
@@ -28,7 +34,8 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     public Page Read(int id, byte[]? scratch = null)
     {
         if (_dirty.TryGetValue(id, out var page)) return page;
-        if (!pager.Wal.Uncommitted.TryGetValue(id, out long offset)) return pager.Read(id, scratch, null);
+        if (!pager.Wal.Uncommitted.TryGetValue(id, out long offset))
+            return _saved.TryGetValue(id, out page) ? page : pager.Read(id, scratch, null);
         page = scratch is null ? pager.RentPage() : new Page(scratch);
         if (pager.Wal.Data.Read(offset, page.Bytes) != Page.Size || !page.IsIntact(id))
             throw BucketException.Corrupt($"page {id} at offset {offset} of {pager.Wal.Data.Path} is damaged");
@@ -75,9 +82,32 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
         if (_dirty.Count > pager.DirtyPagesMax) Spill();
     }
 
+    /// <summary>Moves the savepoint here. Needs <see cref="CanSave"/>.</summary>
+    public void Save()
+    {
+        foreach (var (id, page) in _dirty)
+        {
+            if (_saved.TryGetValue(id, out var older)) pager.ReturnPage(older.Bytes);
+            _saved[id] = page;
+        }
+
+        _dirty.Clear();
+        _savedPageCount = PageCount;
+    }
+
+    public void RollBackToSaved()
+    {
+        _dirty.Clear();
+        pager.Wal.Rollback();
+        PageCount = _savedPageCount;
+    }
+
     /// <summary>Gives the pages their final bytes. Only reads and <see cref="Commit"/> may follow.</summary>
     public void Prepare()
     {
+        foreach (var (id, page) in _saved)
+            if (!pager.Wal.Uncommitted.ContainsKey(id)) _dirty.TryAdd(id, page);
+        _saved.Clear();
         var meta = Meta;
         meta.PageCount = PageCount;
         meta.Record(After);

@@ -15,7 +15,8 @@ internal readonly record struct BatchPage(PageVersion Version, long? BaseSequenc
 internal sealed record DecodedBatch(ReplicationCursor From, ReplicationCursor To, BatchPage[] Pages);
 
 /// <summary>The bytes of a replication batch (docs/formats/bucket-batch.md). Reading needs only the key to match.</summary>
-internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
+/// <param name="allowsCopies">Whether every receiver reads deltas with copies.</param>
+internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key, Func<bool>? allowsCopies = null)
 {
     private const uint Magic = 0x50524243; // "CBRP"
     private const ushort Version = 1;
@@ -31,7 +32,8 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
         Deltas = 2,
         Compressed = 4,
         Signed = 8,
-        All = 15,
+        Copies = 16,
+        All = 31,
     }
 
     public bool UsesDeltas => deltas;
@@ -47,10 +49,11 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
         ReplicationCursor from, ReplicationCursor to, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis)
     {
         var traits = (to.IsPartial ? Traits.Partial : 0) | (deltas ? Traits.Deltas : 0) | (key is null ? 0 : Traits.Signed);
+        if (basis is not null && allowsCopies?.Invoke() == true) traits |= Traits.Copies;
         bool isPlain = !deltas && !compress;
         byte[] batch = isPlain ? Allocate(versions.Length * Page.Size) : Pack(versions, pages, basis, ref traits);
         var body = batch.AsSpan(SealedBlock.Size..^SignatureSize);
-        if (isPlain) WritePages(body, versions, pages, basis);
+        if (isPlain) WritePages(body, versions, pages, basis, traits);
         var part = new PageVersion(from.PartSequence, from.PartPage);
         SealedBlock.Write(batch, new Header(Magic, Version, traits, versions.Length, from.Commit, part, to.Commit, Crc32C.Compute(body)));
         if (key is not null) HMACSHA256.HashData(key, batch.AsSpan(..^SignatureSize), batch.AsSpan(^SignatureSize));
@@ -135,7 +138,7 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
     {
         int capacity = versions.Length * EntrySize;
         byte[] buffer = LargeArrays.Rent(compress ? 2 * capacity : capacity);
-        var body = buffer.AsSpan(0, WritePages(buffer, versions, pages, basis));
+        var body = buffer.AsSpan(0, WritePages(buffer, versions, pages, basis, traits));
         if (compress && LZ4Codec.Encode(body, buffer.AsSpan(capacity + sizeof(int), body.Length - sizeof(int))) is > 0 and var packed)
         {
             BinaryPrimitives.WriteInt32LittleEndian(buffer.AsSpan(capacity), body.Length);
@@ -149,7 +152,7 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
         return batch;
     }
 
-    private int WritePages(Span<byte> body, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis)
+    private int WritePages(Span<byte> body, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis, Traits traits)
     {
         byte[] scratch = Page.Uninitialized().Bytes, oldScratch = Page.Uninitialized().Bytes;
         int length = 0;
@@ -166,7 +169,10 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key)
             var old = version.Page < basis?.PageCount && page.Type != PageType.Free
                 ? basis.Read(version.Page, oldScratch)
                 : PageDelta.Zeros;
-            int size = PageDelta.Write(page, old, body[(length + DeltaHeaderSize)..]);
+            var target = body[(length + DeltaHeaderSize)..];
+            int size = traits.HasFlag(Traits.Copies) && (page.Type, old.Type) is (PageType.Overflow, PageType.Overflow)
+                ? PageDelta.WriteWithCopies(page, old, target)
+                : PageDelta.Write(page, old, target);
             MemoryMarshal.Write(body[length..], new DeltaHeader(version, old.Sequence, (ushort)size));
             length += DeltaHeaderSize + size;
         }

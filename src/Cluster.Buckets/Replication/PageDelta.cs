@@ -11,6 +11,10 @@ internal static class PageDelta
     public const int SizeMax = Page.Size + RunHeaderSize;
 
     private const int RunHeaderSize = 4;
+    private const int CopyFlag = 0x8000;
+    private const int CopySize = 6;
+    private const int ProbeSize = 64;
+    private const int ProbeInterval = 512;
 
     public static readonly Page Zeros = new(new byte[Page.Size]);
 
@@ -30,8 +34,40 @@ internal static class PageDelta
         }
     }
 
+    /// <summary>Begins with copies of what has only moved, as the rest of a document does when a field changes its length.</summary>
+    public static int WriteWithCopies(Page page, Page basis, Span<byte> target)
+    {
+        var moved = basis.CopyTo(Page.Uninitialized());
+        ReadOnlySpan<byte> bytes = page.Bytes, old = basis.Bytes;
+        int length = 0;
+        for (int at = Page.HeaderSize, end = 0; at + ProbeSize <= Page.Size; at = Math.Max(at + ProbeInterval, end))
+        {
+            var probe = bytes.Slice(at, ProbeSize);
+            if (old[at..].StartsWith(probe) || old.IndexOf(probe) is not (>= 0 and var source)) continue;
+            int start = at;
+            while (start > end && source > 0 && bytes[start - 1] == old[source - 1]) (start, source) = (start - 1, source - 1);
+            end = start + bytes[start..].CommonPrefixLength(old[source..]);
+            bytes[start..end].CopyTo(moved.Bytes.AsSpan(start));
+            BinaryPrimitives.WriteInt32LittleEndian(target[length..], start | CopyFlag | (end - start) << 16);
+            BinaryPrimitives.WriteUInt16LittleEndian(target[(length + RunHeaderSize)..], (ushort)source);
+            length += CopySize;
+        }
+
+        // Copies do not overlap, and each saves more than it takes, so SizeMax holds.
+        return length + Write(page, moved, target[length..]);
+    }
+
+    /// <param name="page">Holds the basis.</param>
     public static void Apply(ReadOnlySpan<byte> delta, Page page)
     {
+        for (byte[]? basis = null; delta.Length >= CopySize; delta = delta[CopySize..])
+        {
+            var copy = MemoryMarshal.Cast<byte, ushort>(delta);
+            int offset = copy[0] - CopyFlag, length = copy[1], source = copy[2];
+            if (offset < 0 || Math.Max(offset, source) + length > Page.Size) break;
+            (basis ??= [.. page.Bytes]).AsSpan(source, length).CopyTo(page.Bytes.AsSpan(offset));
+        }
+
         while (BinaryPrimitives.TryReadUInt32LittleEndian(delta, out uint header))
         {
             int offset = (ushort)header, length = (int)(header >> 16);

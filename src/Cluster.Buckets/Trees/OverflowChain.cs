@@ -9,21 +9,26 @@ internal readonly record struct OverflowChain(int Length, int First)
     public static OverflowChain Of(ReadOnlySpan<byte> reference) =>
         new(BinaryPrimitives.ReadInt32LittleEndian(reference), BinaryPrimitives.ReadInt32LittleEndian(reference[4..]));
 
-    /// <summary>Returns the reference for the cell.</summary>
-    public static byte[] Write(PageTransaction pages, ReadOnlySpan<byte> value)
+    /// <summary>Replaces the value in its own pages, and changes only those that differ. Returns the reference for the cell.</summary>
+    public byte[] Overwrite(PageTransaction pages, ReadOnlySpan<byte> value)
     {
-        var page = pages.Allocate(PageType.Overflow);
-        byte[] reference = [.. BitConverter.GetBytes(value.Length), .. BitConverter.GetBytes(page.Id)];
-        while (true)
+        int count = (value.Length + Page.PayloadSize - 1) / Page.PayloadSize;
+        List<int> ids = [.. Pages(pages).Select(page => page.Id)];
+        foreach (int id in ids.Skip(count)) pages.Free(id);
+        while (ids.Count < count) ids.Add(pages.Allocate(PageType.Overflow).Id);
+        byte[] scratch = Page.Uninitialized().Bytes;
+        for (int i = 0; i < count; i++)
         {
-            page.Used = (ushort)Math.Min(value.Length, Page.PayloadSize);
-            value[..page.Used].CopyTo(page.Payload);
-            value = value[page.Used..];
-            if (value.IsEmpty) return reference;
-            var next = pages.Allocate(PageType.Overflow);
-            page.Next = next.Id;
-            page = next;
+            var part = value[(i * Page.PayloadSize)..Math.Min(value.Length, (i + 1) * Page.PayloadSize)];
+            var (page, next) = (pages.Read(ids[i], scratch), i + 1 < count ? ids[i + 1] : 0);
+            if (page.Next == next && part.SequenceEqual(page.Payload[..page.Used])) continue;
+            page = pages.Write(ids[i]);
+            (page.Used, page.Next) = ((ushort)part.Length, next);
+            part.CopyTo(page.Payload);
+            page.Payload[part.Length..].Clear();
         }
+
+        return [.. BitConverter.GetBytes(value.Length), .. BitConverter.GetBytes(ids[0])];
     }
 
     public IEnumerable<Page> Pages(IPageReader pages)

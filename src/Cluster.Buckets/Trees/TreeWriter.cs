@@ -19,9 +19,10 @@ internal sealed class TreeWriter(PageTransaction pages, CancellationToken cancel
         int index = leaf.Search(key);
         if (index >= 0 && !replace) return false;
         leaf = Edit(leaf.Page.Id);
-        if (index >= 0) FreeOverflow(leaf, index);
         bool overflows = TreeNode.CellHeaderSize + key.Length + value.Length > TreeNode.CellSizeMax;
-        var cell = TreeNode.MakeCell(_cell, key, overflows ? OverflowChain.Write(pages, value) : value, overflows);
+        if (index >= 0 && !overflows) FreeOverflow(leaf, index);
+        var chain = index >= 0 && leaf.Overflows(index) ? OverflowChain.Of(leaf.Value(index)) : default;
+        var cell = TreeNode.MakeCell(_cell, key, overflows ? chain.Overwrite(pages, value) : value, overflows);
         if (index >= 0 && leaf.Cell(index).Length == cell.Length)
         {
             cell.CopyTo(leaf.Cell(index));

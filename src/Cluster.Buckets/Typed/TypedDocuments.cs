@@ -56,29 +56,41 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native
     public byte[] Encode<T>(T value) => value as byte[] ?? RawBson.Encode(ToDocument(value));
 
     /// <summary>Inserts an object under its own id, or gives it a new one.</summary>
-    public BsonValue Insert<T>(DocumentWriter writer, [DisallowNull] T value)
+    public BsonValue Insert<T>(DocumentWriter writer, [DisallowNull] T value) =>
+        Insert(value, id => IsTaken(writer, id), document => writer.Insert(RawBson.Encode(document)));
+
+    /// <summary>The document for an insert that runs later. The object gets its id now, and an id that is taken will be refused.</summary>
+    public BsonDocument ForInsert<T>(T value)
+    {
+        if (!IsMapped(value)) return ToDocument(value);
+        BsonDocument? result = null;
+        Insert(value, isTaken: _ => false, document => result = document);
+        return result!;
+    }
+
+    private BsonValue Insert<T>([DisallowNull] T value, Func<BsonValue, bool> isTaken, Func<BsonDocument, BsonValue> insert)
     {
         var document = ToDocument(value);
         if (IdOf(value.GetType()) is not { } member || (member.Name != RawBson.IdName && document.Contains(RawBson.IdName)))
-            return writer.Insert(RawBson.Encode(document));
+            return insert(document);
         var own = document.GetValue(member.Name, BsonNull.Value);
-        bool isReused = _origins.TryGetValue(value, out var origin) && origin.IsGiven && origin.Own == own && IsTaken(writer, own);
+        bool isReused = _origins.TryGetValue(value, out var origin) && origin.IsGiven && origin.Own == own && isTaken(own);
         if (isReused) document.Remove(RawBson.IdName);
-        if (document.Contains(RawBson.IdName)) return writer.Insert(RawBson.Encode(document));
+        if (document.Contains(RawBson.IdName)) return insert(document);
         bool isUnset = isReused || IdMember.IsUnset(own);
-        var id = isUnset || (!member.IsUnique && IsTaken(writer, own)) ? ObjectId.GenerateNewId() : own;
+        var id = isUnset || (!member.IsUnique && isTaken(own)) ? ObjectId.GenerateNewId() : own;
         var given = isUnset ? member.FormOf(id.AsObjectId) : null;
         if (given is not null && member.Name != RawBson.IdName) document[member.Name] = given;
         document.InsertAt(0, new BsonElement(RawBson.IdName, id));
-        writer.Insert(RawBson.Encode(document));
+        insert(document);
         if (given is not null) member.Assign(value, given);
         if (id != own) _origins.AddOrUpdate(value, new Origin(given ?? own, id, IsGiven: given is not null));
         return id;
     }
 
-    /// <summary>The _id of the document that is meant when an object is saved under an id.</summary>
-    public BsonValue StoredIdOf(object value, BsonValue id) =>
-        _origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
+    /// <summary>The _id of the document that is meant when an object is saved under an id. Null unless it is mapped.</summary>
+    public BsonValue? StoredIdOf(object? value, BsonValue id) =>
+        !IsMapped(value) ? null : _origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
 
     public T Decode<T>(byte[] bson)
     {

@@ -65,7 +65,7 @@ internal sealed class BucketRequest
         BsonDocument arguments = (IsOneDocument, Command) switch
         {
             (_, "insert") when _context.Request.Path.Value!.EndsWith("/documents", StringComparison.Ordinal) =>
-                new("documents", JsonInput.ParseMany(body)),
+                new("documents", JsonDocuments.ReadAll(body)),
             (true, "replace") => new() { ["id"] = IdOf(_id), ["document"] = JsonInput.Parse(body), ["upsert"] = true },
             (true, "delete") when body.Span.Trim("{} \r\n"u8).Length > 0 =>
                 throw new BadHttpRequestException("this route takes no body; for a condition, POST a filter to the bucket's delete"),

@@ -82,7 +82,7 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
         (_line, _pendingBytes) = (_line + 1, _pendingBytes + line.Length);
         try
         {
-            _pending.AddRange(JsonInput.ParseMany(line.IsSingleSegment ? line.First : line.ToArray()));
+            _pending.AddRange(JsonDocuments.ReadAll(line.IsSingleSegment ? line.First : line.ToArray()));
             while (_pendingLines.Count < _pending.Count) _pendingLines.Add(_line);
         }
         catch (BucketException e)

@@ -1,0 +1,11 @@
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <param name="Run">Returns the reply. It may run again after a rollback.</param>
+/// <param name="Request">Set if the write may arrive more than once.</param>
+internal sealed record BucketWrite(
+    Func<BucketTransaction, BsonDocument> Run, RequestStamp? Request = null, CancellationToken Cancellation = default);
+
+/// <summary>A reply in BSON, or why the write changed nothing.</summary>
+internal readonly record struct WriteOutcome(byte[] Reply, Exception? Failure = null);

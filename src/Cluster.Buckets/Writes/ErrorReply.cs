@@ -1,0 +1,33 @@
+using System.Text;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>An error as a document, for HTTP and for receipts.</summary>
+internal static class ErrorReply
+{
+    public static BsonDocument Of(BucketException e) => new()
+    {
+        { "error", Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(e.Message)) }, // A quotation may end in half a character.
+        { "code", e.Error.ToString() },
+        { "documentIndex", e.DocumentIndex ?? 0, e.DocumentIndex is not null },
+        { "commandIndex", e.CommandIndex ?? 0, e.CommandIndex is not null },
+        { "time", e.BucketTime ?? 0, e.BucketTime is not null },
+    };
+
+    /// <summary>Null for other text, such as a proxy's.</summary>
+    public static BucketException? Parse(string json) =>
+        json.StartsWith("{\"error\":\"", StringComparison.Ordinal) && json.EndsWith("}\n", StringComparison.Ordinal)
+            ? Read(JsonInput.ParseDocument(json))
+            : null;
+
+    public static BucketException? Read(BsonDocument reply) =>
+        reply.GetValue("code", null) is BsonString code && Enum.TryParse(code.Value, out BucketError error)
+            ? new BucketException(error, reply["error"].AsString)
+            {
+                DocumentIndex = reply.GetValue("documentIndex", null)?.ToInt32(),
+                CommandIndex = reply.GetValue("commandIndex", null)?.ToInt32(),
+                BucketTime = reply.GetValue("time", null)?.ToInt64(),
+            }
+            : null;
+}

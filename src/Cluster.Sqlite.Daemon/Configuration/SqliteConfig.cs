@@ -67,7 +67,7 @@ internal sealed record SqliteConfig
             candidates.AddRange(await folder.FindReplicatedAsync(cancellation).ConfigureAwait(false));
         foreach (var database in candidates.DistinctBy(database => database.Path))
         {
-            database.RejectSharing(found);
+            if (database.FindSharing(found) is { } sharing) throw new SettingsException(sharing);
             found.Add(database);
         }
 
@@ -83,24 +83,5 @@ internal sealed record SqliteConfig
         return Databases.FirstOrDefault(database => database.Path == path)
             ?? Folders.FirstOrDefault(folder => folder.Covers(path))?.DatabaseAt(path)
             ?? throw new SettingsException($"database not found in config: {path}");
-    }
-}
-
-internal sealed record DatabaseConfig(string Path, ReplicaOptions Replica, SqliteReplicatorOptions Options)
-{
-    public string MetaPath => Options.MetaPathOf(Path);
-
-    private (string? Endpoint, string? Bucket, string Path) Location =>
-        (Replica.Endpoint, Replica.Bucket, System.IO.Path.GetFullPath(Replica.Path, "/").TrimEnd('/'));
-
-    public void RejectSharing(IEnumerable<DatabaseConfig> others)
-    {
-        var location = Location;
-        foreach (var other in others)
-        {
-            if (other.Location == location) throw new SettingsException($"{other.Path} and {Path} have the same replica, {Replica}");
-            if (Options.MetaPath is not null && other.Options.MetaPath == Options.MetaPath)
-                throw new SettingsException($"{other.Path} and {Path} have the same meta-path");
-        }
     }
 }

@@ -153,7 +153,7 @@ internal static partial class SqliteConfigReader
         options = ReadReplicaSchedule(replica, options) with
         {
             MetaPath = entry.Text("meta-path") is { } meta ? SqliteConfig.ExpandPath(meta) : null,
-            MonitorInterval = entry.Duration("monitor-interval", max: TimerMax) ?? options.MonitorInterval,
+            GivenMonitorInterval = entry.Duration("monitor-interval", max: TimerMax) ?? options.GivenMonitorInterval,
             CheckpointInterval = entry.Duration("checkpoint-interval", min: "0") ?? options.CheckpointInterval,
             BusyTimeout = entry.Duration("busy-timeout", min: "0", TimerMax) ?? options.BusyTimeout,
             CheckpointPages = entry.Number("min-checkpoint-page-count") ?? options.CheckpointPages,

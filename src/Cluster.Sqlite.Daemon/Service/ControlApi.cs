@@ -85,15 +85,15 @@ internal sealed class ControlApi(DatabaseRegistry databases, SqliteConfig config
 
     private async Task<Reply> StartAsync(Request request)
     {
-        if (databases.Find(request.Path) is not { } database) return Error(500, $"database not found: {request.Path}");
+        if (databases.Group.Find(request.Path) is not { } database) return Error(500, $"database not found: {request.Path}");
         bool isStarted = await database.StartAsync(request.Timeout).ConfigureAwait(false);
         return isStarted ? Done("started", request) : Error(500, $"database already enabled: {request.Path}");
     }
 
     private async Task<Reply> StopAsync(Request request)
     {
-        if (databases.Find(request.Path) is not { } database) return Error(500, $"database not found: {request.Path}");
-        bool isStopped = await database.StopAsync(forGood: false, request.Timeout).ConfigureAwait(false);
+        if (databases.Group.Find(request.Path) is not { } database) return Error(500, $"database not found: {request.Path}");
+        bool isStopped = await database.StopAsync(request.Timeout).ConfigureAwait(false);
         return isStopped ? Done("stopped", request) : Error(500, $"database already disabled: {request.Path}");
     }
 
@@ -116,13 +116,13 @@ internal sealed class ControlApi(DatabaseRegistry databases, SqliteConfig config
 
     private async Task<Reply> UnregisterAsync(Request request)
     {
-        await databases.RemoveAsync(request.Path, request.Timeout).ConfigureAwait(false);
+        await databases.Group.RemoveAsync(request.Path, request.Timeout).ConfigureAwait(false);
         return Done("unregistered", request);
     }
 
     private async Task<Reply> SyncAsync(Request request)
     {
-        if (databases.Find(request.Path) is not { } database) return Error(404, $"database not found: {request.Path}");
+        if (databases.Group.Find(request.Path) is not { } database) return Error(404, $"database not found: {request.Path}");
         if (database.Replicator is not { } replicator) return Error(409, $"database not open: {request.Path}");
         var before = replicator.Status.TxId;
         var after = await replicator.SyncAsync(request.Wait, request.Timeout).WaitAsync(request.Timeout).ConfigureAwait(false);
@@ -130,12 +130,12 @@ internal sealed class ControlApi(DatabaseRegistry databases, SqliteConfig config
         return (200, new ControlResult(status, request.Path, after.TxId.Value, after.ReplicatedTxId.Value));
     }
 
-    private Reply TxIdOf(string? path) => databases.Find(PathOf(path)) is { } database
+    private Reply TxIdOf(string? path) => databases.Group.Find(PathOf(path)) is { } database
         ? (200, new { txid = database.Status.TxId.Value })
         : Error(404, "database not found");
 
-    private static ControlList.Row RowOf(ManagedDatabase database) =>
-        new(database.Config.Path, database.Replicator is null ? "stopped" : "replicating", database.Status.LastSyncAt?.UtcDateTime);
+    private static ControlList.Row RowOf(ReplicatedSqliteDatabase database) =>
+        new(database.Path, database.Replicator is null ? "stopped" : "replicating", database.Status.LastSyncAt?.UtcDateTime);
 
     private ControlInfo Info() =>
         new(Release.Version, Environment.ProcessId, (long)_uptime.Elapsed.TotalSeconds, _startedAt, databases.All.Length);

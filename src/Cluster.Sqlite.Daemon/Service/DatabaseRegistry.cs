@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
+using Cluster.Node.Configuration;
+using Cluster.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.CommandLine.Sqlite;
 
-/// <summary>The databases of the service, by path. No two have the same replica.</summary>
+/// <summary>The databases of the service, and its health.</summary>
 internal sealed class DatabaseRegistry(ILogger log)
 {
-    private readonly ConcurrentDictionary<string, ManagedDatabase> _databases = [];
-    private readonly SemaphoreSlim _maintenanceSlots = new(4);
-    private readonly Lock _adding = new();
+    public SqliteReplicatorGroup Group { get; } = new();
 
     /// <summary>Why a watched folder, or a database in it, is not replicated.</summary>
     public ConcurrentDictionary<string, string> WatchErrors { get; } = [];
@@ -19,9 +19,9 @@ internal sealed class DatabaseRegistry(ILogger log)
     /// <summary>A database that another replicator has is taken over later, and is no error.</summary>
     public bool StandsByIfInUse { get; set; }
 
-    public bool IsStandingBy => _databases.Any(database => database.Value.Replicator is { IsStandingBy: true });
+    public bool IsStandingBy => All.Any(database => database.Replicator is { IsStandingBy: true });
 
-    public ManagedDatabase[] All => [.. _databases.Values.OrderBy(database => database.Config.Path, StringComparer.Ordinal)];
+    public ReplicatedSqliteDatabase[] All => [.. Group.Databases];
 
     /// <summary>One line for each failure. Empty: the service is healthy.</summary>
     public string[] Problems => IsStarting ? ["starting"] :
@@ -29,61 +29,21 @@ internal sealed class DatabaseRegistry(ILogger log)
         .. from database in All
            let error = database.Replicator is { IsDeleted: true } ? "the database was deleted" : database.Replicator?.Status.Error?.Message
            where error is not null
-           select $"{database.Config.Path}: {error}",
+           select $"{database.Path}: {error}",
         .. WatchErrors.Select(error => $"{error.Key}: {error.Value}"),
     ];
-
-    public ManagedDatabase? Find(string path) => _databases.GetValueOrDefault(path);
 
     /// <summary>Starts to replicate. False if the path is registered already.</summary>
     public async Task<bool> AddAsync(DatabaseConfig config, CancellationToken cancellation)
     {
-        var options = config.Options with { Logger = log, MaintenanceSlots = _maintenanceSlots, StandByIfInUse = StandsByIfInUse };
-        var database = new ManagedDatabase(config with { Options = options });
-        lock (_adding)
-        {
-            if (_databases.ContainsKey(config.Path)) return false;
-            config.RejectSharing(_databases.Select(other => other.Value.Config));
-            _databases[config.Path] = database;
-        }
-
+        var options = config.Options with { Logger = log, StandByIfInUse = StandsByIfInUse };
         try
         {
-            await database.StartAsync(cancellation).ConfigureAwait(false);
-            return true;
+            return await Group.AddAsync(config.Path, config.Replica, options, cancellation).ConfigureAwait(false);
         }
-        catch
+        catch (ArgumentException e)
         {
-            await RemoveAsync(config.Path, cancellation).ConfigureAwait(false);
-            throw;
-        }
-    }
-
-    public async Task RemoveAsync(string path, CancellationToken cancellation)
-    {
-        if (Find(path) is not { } database) return;
-        try
-        {
-            await database.StopAsync(forGood: true, cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            _databases.TryRemove(KeyValuePair.Create(path, database));
-        }
-    }
-
-    /// <summary>Logs a failed final sync and returns false.</summary>
-    public async Task<bool> TryRemoveAsync(string path, CancellationToken cancellation)
-    {
-        try
-        {
-            await RemoveAsync(path, cancellation).ConfigureAwait(false);
-            return true;
-        }
-        catch (IOException e)
-        {
-            log.LogError("{Reason}", e.Message);
-            return false;
+            throw new SettingsException(e.Message);
         }
     }
 }

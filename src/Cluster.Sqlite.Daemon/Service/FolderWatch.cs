@@ -48,7 +48,7 @@ internal sealed class FolderWatch(FolderConfig folder, DatabaseRegistry database
         {
             _added.Remove(path);
             log.LogInformation("{Path}: the database was deleted; its replica stays", path);
-            await databases.TryRemoveAsync(path, stop).ConfigureAwait(false);
+            await databases.Group.TryRemoveAsync(path, stop).ConfigureAwait(false);
         }
     }
 

@@ -41,8 +41,7 @@ internal sealed class ReplicationService(ILogger log)
 
         // A database may have been created since the last scan.
         await Task.WhenAll(_watches.Select(watch => watch.ScanAsync(cancellation))).ConfigureAwait(false);
-        var removals = Databases.All.Select(database => Databases.TryRemoveAsync(database.Config.Path, cancellation));
-        return (await Task.WhenAll(removals).ConfigureAwait(false)).All(isSynced => isSynced) && Databases.WatchErrors.IsEmpty;
+        return await Databases.Group.TryStopAsync(cancellation).ConfigureAwait(false) is [] && Databases.WatchErrors.IsEmpty;
     }
 
     private async Task OpenAsync(SqliteConfig config, CancellationToken cancellation)

@@ -35,16 +35,16 @@ internal static class SqliteMetrics
         Checkpoints("error_count", "Failed checkpoints.", counter => counter.Errors);
         Checkpoints("seconds", "Time spent in checkpoints.", counter => counter.Seconds);
 
-        void Gauge(string name, string help, Func<ManagedDatabase, double> value)
+        void Gauge(string name, string help, Func<ReplicatedSqliteDatabase, double> value)
         {
             to.Gauge($"replicate_{name}", help);
-            foreach (var database in databases) to.Sample("db", database.Config.Path, value(database));
+            foreach (var database in databases) to.Sample("db", database.Path, value(database));
         }
 
         void Counter(string name, string help, Func<ReplicationCounters, double> value)
         {
             to.Counter($"replicate_{name}", help);
-            foreach (var database in databases) to.Sample("db", database.Config.Path, value(database.Counters));
+            foreach (var database in databases) to.Sample("db", database.Path, value(database.Counters));
         }
 
         void Checkpoints(string name, string help, Func<OperationCounter, double> value)
@@ -52,8 +52,8 @@ internal static class SqliteMetrics
             to.Counter($"replicate_checkpoint_{name}", help);
             foreach (var database in databases)
             {
-                to.Sample("db", database.Config.Path, "mode", "PASSIVE", value(database.Counters.PassiveCheckpoints));
-                to.Sample("db", database.Config.Path, "mode", "TRUNCATE", value(database.Counters.TruncateCheckpoints));
+                to.Sample("db", database.Path, "mode", "PASSIVE", value(database.Counters.PassiveCheckpoints));
+                to.Sample("db", database.Path, "mode", "TRUNCATE", value(database.Counters.TruncateCheckpoints));
             }
         }
     }

@@ -73,6 +73,9 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>The frames in the WAL at the last capture; 0 if all were backfilled, because the next write then restarts it.</summary>
     public uint WalFrames => _index.Backfilled == _index.Frames ? 0 : _index.Frames;
 
+    /// <summary>The frames that the WAL has gained since the last capture.</summary>
+    public uint NewFrames => _spare.File.Index.Read() is { } now ? now.Frames - (now.Salt == _index.Salt ? _index.Frames : 0) : 0;
+
     public long WalFileBytes => new FileInfo(_pin.FilePath + "-wal") is { Exists: true } wal ? wal.Length : 0;
 
     public long DatabaseBytes => (long)(_position?.Pages ?? 0) * PageSize;

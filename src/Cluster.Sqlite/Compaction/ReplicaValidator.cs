@@ -5,10 +5,10 @@ using Cluster.Storage.Sqlite;
 namespace Cluster.Sqlite;
 
 /// <summary>A fault in a replica. <see cref="Type"/> is "unsorted", "gap", "overlap", "unrestorable" or "damaged".</summary>
-internal sealed record ReplicaFinding(int Level, string Type, string Message);
+public sealed record ReplicaFinding(int Level, string Type, string Message);
 
 /// <summary>Checks that each level is contiguous and that the latest TXID can be restored. It changes nothing.</summary>
-internal static class ReplicaValidator
+public static class ReplicaValidator
 {
     /// <summary>With <paramref name="readFiles"/> it also decodes every file. No findings mean that the replica is valid.</summary>
     public static async Task<IReadOnlyList<ReplicaFinding>> ValidateAsync(
@@ -30,7 +30,7 @@ internal static class ReplicaValidator
     }
 
     /// <summary>Reads a whole file. Throws if it is missing or damaged.</summary>
-    public static async Task VerifyAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
+    internal static async Task VerifyAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
     {
         using var content = await store.OpenAsync(file, cancellation).ConfigureAwait(false);
         await WorkerPool.Shared.RunAsync(() =>
@@ -61,7 +61,7 @@ internal static class ReplicaValidator
     }
 
     /// <summary>Reads a whole file. Null if it is sound or has been deleted.</summary>
-    public static async Task<string?> FindDamageAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
+    internal static async Task<string?> FindDamageAsync(IReplicaStore store, LtxFileInfo file, CancellationToken cancellation)
     {
         try
         {

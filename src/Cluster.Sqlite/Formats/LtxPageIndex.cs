@@ -40,14 +40,31 @@ public static class LtxPageIndex
 
     internal static LtxException Mismatch() => new(LtxProblem.Index, "the page index does not match the pages");
 
+    /// <summary>The offset of the index, from the offset and the value of its size field.</summary>
+    internal static long StartOf(long end, long size) =>
+        size > 0 && size <= end - LtxHeader.Bytes - LtxFormat.PageHeaderBytes ? end - size : throw Mismatch();
+
+    /// <summary>Returns the number's length, or 0 if it is incomplete or too long.</summary>
+    internal static int ReadVarint(ReadOnlySpan<byte> bytes, out ulong value)
+    {
+        value = 0;
+        for (var i = 0; i < Math.Min(bytes.Length, VarintBytesMax); i++)
+        {
+            value |= (bytes[i] & 0x7FUL) << (7 * i);
+            if (bytes[i] < 0x80)
+                return i + 1;
+        }
+
+        return 0;
+    }
+
     private static long Locate(Stream file)
     {
         Span<byte> field = stackalloc byte[sizeof(long)];
         var end = file.Length - LtxTrailer.Bytes - field.Length;
         file.Position = end;
         file.ReadExactly(field);
-        var size = BinaryPrimitives.ReadInt64BigEndian(field);
-        return size > 0 && size <= end - LtxHeader.Bytes - LtxFormat.PageHeaderBytes ? end - size : throw Mismatch();
+        return StartOf(end, BinaryPrimitives.ReadInt64BigEndian(field));
     }
 
     private static (ulong Offset, ulong Length)? Find(Stream index, uint number)
@@ -74,17 +91,7 @@ public static class LtxPageIndex
 
     private static ulong ReadVarint(ReadWindow window)
     {
-        var bytes = window.Peek(VarintBytesMax);
-        ulong value = 0;
-        for (var i = 0; i < bytes.Length; i++)
-        {
-            value |= (bytes[i] & 0x7FUL) << (7 * i);
-            if (bytes[i] >= 0x80)
-                continue;
-            window.Skip(i + 1);
-            return value;
-        }
-
-        throw Mismatch();
+        window.Skip(ReadVarint(window.Peek(VarintBytesMax), out var value) is > 0 and var count ? count : throw Mismatch());
+        return value;
     }
 }

@@ -9,40 +9,44 @@ namespace Cluster.Sqlite;
 /// The lease in a replica's <c>lock.json</c>. Every change is conditional on the version that was read, so a generation has one owner.
 /// A release stores an expired lease instead of deleting it, so generations never repeat. After a crash the lease expires.
 /// </summary>
-internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, TimeSpan? duration = null, TimeProvider? time = null)
+/// <param name="owner">Null: the machine's name and the process id.</param>
+/// <param name="duration">Of a lease and of each renewal. Null: 30 seconds.</param>
+public sealed class ReplicaLeases(IReplicaStore store, string? owner = null, TimeSpan? duration = null, TimeProvider? time = null)
 {
     private readonly string _owner = owner ?? $"{Environment.MachineName}:{Environment.ProcessId}";
-    private readonly TimeSpan _duration = duration ?? TimeSpan.FromSeconds(30);
+    private readonly TimeSpan _duration =
+        duration <= TimeSpan.Zero ? throw new ArgumentOutOfRangeException(nameof(duration)) : duration ?? TimeSpan.FromSeconds(30);
+
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly string _name = (store as ObjectReplicaStore)?.Prefix + "lock.json";
 
-    /// <exception cref="LeaseException">An unexpired lease exists, even one with the same owner.</exception>
-    public async Task<Lease> AcquireAsync(CancellationToken cancellation = default)
+    /// <exception cref="ReplicaLeaseException">An unexpired lease exists, even one with the same owner.</exception>
+    public async Task<ReplicaLease> AcquireAsync(CancellationToken cancellation = default)
     {
         var holder = await ReadAsync(cancellation).ConfigureAwait(false);
         if (holder is null || holder.ExpiresAt <= _time.GetUtcNow())
         {
-            var next = new Lease((holder?.Generation ?? 0) + 1, _time.GetUtcNow() + _duration, _owner, "");
+            var next = new ReplicaLease((holder?.Generation ?? 0) + 1, _time.GetUtcNow() + _duration, _owner, "");
             if (await TryWriteAsync(next, holder?.Tag, cancellation).ConfigureAwait(false) is { } acquired)
                 return acquired;
             holder = await ReadAsync(cancellation).ConfigureAwait(false);
         }
 
-        throw new LeaseException($"cannot acquire the lease of {store.Address}: {Describe(holder)}", holder);
+        throw new ReplicaLeaseException($"cannot acquire the lease of {store.Address}: {Describe(holder)}", holder);
     }
 
-    /// <exception cref="LeaseException">The lease has been lost.</exception>
-    public Task<Lease> RenewAsync(Lease lease, CancellationToken cancellation = default) =>
+    /// <exception cref="ReplicaLeaseException">The lease has been lost.</exception>
+    public Task<ReplicaLease> RenewAsync(ReplicaLease lease, CancellationToken cancellation = default) =>
         UpdateAsync(lease with { ExpiresAt = _time.GetUtcNow() + _duration }, cancellation);
 
-    /// <exception cref="LeaseException">The lease has been lost.</exception>
-    public Task ReleaseAsync(Lease lease, CancellationToken cancellation = default) =>
+    /// <exception cref="ReplicaLeaseException">The lease has been lost.</exception>
+    public Task ReleaseAsync(ReplicaLease lease, CancellationToken cancellation = default) =>
         UpdateAsync(lease with { ExpiresAt = DateTimeOffset.UnixEpoch }, cancellation);
 
-    private static string Describe(Lease? holder) =>
+    private static string Describe(ReplicaLease? holder) =>
         holder is null ? "lock.json has been deleted" : $"{holder.Owner} holds it until {holder.ExpiresAt:u}";
 
-    private async Task<Lease> UpdateAsync(Lease lease, CancellationToken cancellation)
+    private async Task<ReplicaLease> UpdateAsync(ReplicaLease lease, CancellationToken cancellation)
     {
         var written = await TryWriteAsync(lease, lease.Tag, cancellation).ConfigureAwait(false);
         if (written is not null)
@@ -52,10 +56,10 @@ internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, T
         var holder = await ReadAsync(cancellation).ConfigureAwait(false);
         if (holder?.Generation == lease.Generation && holder.Owner == lease.Owner)
             written = await TryWriteAsync(lease, holder.Tag, cancellation).ConfigureAwait(false);
-        return written ?? throw new LeaseException($"lease not held on {store.Address}: {Describe(holder)}", holder);
+        return written ?? throw new ReplicaLeaseException($"lease not held on {store.Address}: {Describe(holder)}", holder);
     }
 
-    private async Task<Lease?> TryWriteAsync(Lease lease, string? replacedTag, CancellationToken cancellation)
+    private async Task<ReplicaLease?> TryWriteAsync(ReplicaLease lease, string? replacedTag, CancellationToken cancellation)
     {
         var json = new JsonObject
         {
@@ -68,7 +72,7 @@ internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, T
         return put.Written ? lease with { Tag = put.Tag! } : null;
     }
 
-    private async Task<Lease?> ReadAsync(CancellationToken cancellation)
+    private async Task<ReplicaLease?> ReadAsync(CancellationToken cancellation)
     {
         // The tag is read first. If the content is newer, a write under that tag fails.
         var objects = await ConnectAsync(cancellation).ConfigureAwait(false);
@@ -80,7 +84,7 @@ internal sealed class ReplicaLeases(IReplicaStore store, string? owner = null, T
             using var json = JsonDocument.Parse(new MemoryStream(bytes));
             var root = json.RootElement;
             var holder = root.TryGetProperty("owner", out var name) ? name.ToString() : "an unnamed process";
-            return new Lease(
+            return new ReplicaLease(
                 root.GetProperty("generation").GetInt64(), root.GetProperty("expires_at").GetDateTimeOffset(), holder, found.Tag!);
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)

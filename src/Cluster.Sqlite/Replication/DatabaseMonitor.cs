@@ -43,19 +43,19 @@ internal sealed class DatabaseMonitor(
         return true;
     });
 
+    /// <summary>Commits can wait in the WAL for the next upload, unless they are enough for a checkpoint.</summary>
+    public bool IsCaptureDue() => Run(capture =>
+        !((_time.GetUtcNow() - CapturedAt)?.Duration() < options.SyncInterval) || staging.Position?.Wal is null
+        || capture.NewFrames >= options.CheckpointPages);
+
     public bool CheckpointIfDue() => Run(capture =>
     {
         bool truncate = IsOversized(capture) && (_truncateFailedAt is not { } at || _time.GetElapsedTime(at) >= TruncateRetryInterval);
         bool isOld = options.CheckpointInterval > TimeSpan.Zero && _time.GetElapsedTime(_checkpointedAt) >= options.CheckpointInterval;
-        if (!truncate && capture.WalFrames < (isOld ? 1 : options.CheckpointPages)) return false;
-
-        var counter = truncate ? counters.TruncateCheckpoints : counters.PassiveCheckpoints;
-        bool isDone = counter.Measure(() => capture.Checkpoint(truncate, Stage));
-        _checkpointedAt = _time.GetTimestamp();
-        if (truncate) _truncateFailedAt = isDone ? null : _checkpointedAt;
-        if (truncate && !isDone) options.Logger.LogWarning("{Path}: an open transaction prevents truncating the WAL", path);
-        return isDone;
+        return (truncate || capture.WalFrames >= (isOld ? 1 : options.CheckpointPages)) && Checkpoint(capture, truncate);
     });
+
+    public bool Checkpoint(bool truncate) => Run(capture => Checkpoint(capture, truncate));
 
     /// <summary>It does not open the database, so it can run before an application is started.</summary>
     public void RejectOrphanedWal()
@@ -130,6 +130,16 @@ internal sealed class DatabaseMonitor(
                 }
             }
         }
+    }
+
+    private bool Checkpoint(DatabaseCapture capture, bool truncate)
+    {
+        var counter = truncate ? counters.TruncateCheckpoints : counters.PassiveCheckpoints;
+        bool isDone = counter.Measure(() => capture.Checkpoint(truncate, Stage));
+        _checkpointedAt = _time.GetTimestamp();
+        if (truncate) _truncateFailedAt = isDone ? null : _checkpointedAt;
+        if (truncate && !isDone) options.Logger.LogWarning("{Path}: an open transaction prevents truncating the WAL", path);
+        return isDone;
     }
 
     private DatabaseCapture? Open()

@@ -26,6 +26,17 @@ internal sealed class DatabaseSnapshot(DatabaseChange pages, IDisposable reader)
         void Observe(uint number, ReadOnlySpan<byte> page) => cancellation.ThrowIfCancellationRequested();
     }
 
+    public SqliteChecksum ComputeChecksum(CancellationToken cancellation)
+    {
+        var checksum = SqliteChecksum.Empty(TxId);
+        pages.ReadPages((number, page) =>
+        {
+            cancellation.ThrowIfCancellationRequested();
+            checksum = checksum.With(number, page);
+        });
+        return checksum;
+    }
+
     public void Dispose()
     {
         lock (_reading) reader.Dispose();

@@ -11,7 +11,7 @@ internal sealed class LeaseKeeper(string path, IReplicaStore store, SqliteReplic
 
     private readonly ReplicaLeases _leases = new(store, duration: options.LeaseDuration, time: options.Time);
     private readonly SemaphoreSlim _changing = new(1);
-    private Lease? _lease;
+    private ReplicaLease? _lease;
     private volatile CancellationTokenSource? _held;
     private long _renewedAt;
 
@@ -25,7 +25,7 @@ internal sealed class LeaseKeeper(string path, IReplicaStore store, SqliteReplic
 
     private TimeSpan Remaining => (options.LeaseDuration * TrustedShare) - options.Time.GetElapsedTime(Volatile.Read(ref _renewedAt));
 
-    /// <exception cref="LeaseException">Another process holds the lease.</exception>
+    /// <exception cref="ReplicaLeaseException">Another process holds the lease.</exception>
     public async Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellation)
     {
         while (!IsHeld) await RenewAsync(cancellation).ConfigureAwait(false);
@@ -64,7 +64,7 @@ internal sealed class LeaseKeeper(string path, IReplicaStore store, SqliteReplic
         {
             _lease = await (isNew ? _leases.AcquireAsync(cancellation) : _leases.RenewAsync(_lease!, cancellation)).ConfigureAwait(false);
         }
-        catch (LeaseException)
+        catch (ReplicaLeaseException)
         {
             _lease = null;
             _held?.Cancel();

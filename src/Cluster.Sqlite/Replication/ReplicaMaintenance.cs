@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
@@ -28,7 +29,7 @@ internal sealed class ReplicaMaintenance
         ReplicationCounters counters)
     {
         (_path, _store, _monitor, _uploader, _options, _counters) = (path, store, monitor, uploader, options, counters);
-        _compactor = new ReplicaCompactor(store, options.MetaPathOf(path), options.Time);
+        _compactor = new ReplicaCompactor(Catalog, options.MetaPathOf(path), options.Time);
         _jobs.Add(new Job(options.SnapshotInterval, SnapshotIfDueAsync));
         _jobs.Add(new Job(AuditInterval, AuditAsync, TimeSpan.Zero));
         foreach (var (index, interval) in options.Levels.Index())
@@ -40,6 +41,8 @@ internal sealed class ReplicaMaintenance
 
     public TimeSpan UntilNextJob =>
         TimeSpan.FromTicks(_jobs.Min(job => job.Interval.Ticks - (Now.UtcTicks % job.Interval.Ticks)) + TimeSpan.TicksPerMillisecond);
+
+    private ReplicaCatalog Catalog => _uploader.Catalog;
 
     private DateTimeOffset Now => _options.Time.GetUtcNow();
 
@@ -54,8 +57,7 @@ internal sealed class ReplicaMaintenance
             if (period == job.Period) continue;
             if (!IsIdle(job))
             {
-                using var slot = await SemaphoreScope.EnterAsync(_options.MaintenanceSlots, cancellation).ConfigureAwait(false);
-                var run = job.Run(cancellation);
+                var run = RunAsync(job.Run, cancellation);
                 await run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellation.ThrowIfCancellationRequested();
                 if (!run.IsCompletedSuccessfully)
@@ -73,6 +75,25 @@ internal sealed class ReplicaMaintenance
         if (failed is not null) await failed.ConfigureAwait(false);
     }
 
+    /// <summary>A failure may come from a stale catalog, or leave one. So the next attempt lists the replica again.</summary>
+    public async Task RunAsync(Func<CancellationToken, Task> job, CancellationToken cancellation)
+    {
+        using var slot = await SemaphoreScope.EnterAsync(_options.MaintenanceSlots, cancellation).ConfigureAwait(false);
+        for (bool isRetry = false; ; isRetry = true)
+        {
+            try
+            {
+                await job(cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e)
+            {
+                await Catalog.ForgetAsync().ConfigureAwait(false);
+                if (isRetry || e is not ObjectStoreException { Problem: ObjectStoreProblem.NotFound }) throw;
+            }
+        }
+    }
+
     /// <summary>At the start and after a rebase the replica may have a gap or a damaged file. Only a snapshot bridges those.</summary>
     public async Task AuditAfterRebaseAsync(CancellationToken cancellation)
     {
@@ -83,21 +104,21 @@ internal sealed class ReplicaMaintenance
     }
 
     /// <summary>Reads the live database, so it needs no identity and does not depend on any file of the replica.</summary>
-    public async Task SnapshotAsync(CancellationToken cancellation)
+    public async Task<LtxFileInfo?> SnapshotAsync(CancellationToken cancellation)
     {
         while (true)
         {
             using var snapshot = _monitor.OpenSnapshot();
-            if (snapshot is null) return;
+            if (snapshot is null) return null;
             await _uploader.UploadAsync(compare: true, cancellation).ConfigureAwait(false);
             using var scope = await SemaphoreScope.EnterAsync(_uploader.RebaseLock, cancellation).ConfigureAwait(false);
             if (snapshot.Rebases != _monitor.Rebases) continue;
 
             var time = await TimeOfAsync(snapshot, cancellation).ConfigureAwait(false);
-            var file = await _store.WriteAsync(LtxFileInfo.SnapshotLevel, TxId.First, snapshot.TxId, time, Write, cancellation)
+            var file = await Catalog.WriteAsync(LtxFileInfo.SnapshotLevel, TxId.First, snapshot.TxId, time, Write, cancellation)
                 .ConfigureAwait(false);
             _options.Logger.LogInformation("{Path}: wrote a snapshot at {TxId}, {Bytes} bytes", _path, file.MaxTxId, file.Bytes);
-            return;
+            return file;
 
             void Write(Stream to) => snapshot.WriteTo(to, time, _options.MetaPathOf(_path), cancellation);
         }
@@ -110,6 +131,38 @@ internal sealed class ReplicaMaintenance
         await SnapshotIfDueAsync(cancellation).ConfigureAwait(false);
         await ExpireLevel0Async(cancellation).ConfigureAwait(false);
         await ExpireSnapshotsAsync(cancellation).ConfigureAwait(false);
+    }
+
+    public async Task<LtxFileInfo?> CompactAsync(int level, CancellationToken cancellation)
+    {
+        LtxFileInfo? file;
+        try
+        {
+            using var scope = await SemaphoreScope.EnterAsync(_uploader.RebaseLock, cancellation).ConfigureAwait(false);
+            file = await _compactor.CompactAsync(level, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (FileDamage.Is(e))
+        {
+            // The next compaction continues after the snapshot.
+            await RepairAsync(e, cancellation).ConfigureAwait(false);
+            return null;
+        }
+
+        if (file is null) return null;
+        _changedAt = _options.Time.GetTimestamp();
+        _options.Logger.LogDebug("{Path}: compacted {MinTxId} to {MaxTxId} into level {Level}", _path, file.MinTxId, file.MaxTxId, level);
+        if (_options.VerifyCompaction) await ValidateAsync(cancellation).ConfigureAwait(false);
+        return file;
+    }
+
+    public async Task<IReadOnlyList<ReplicaFinding>> ValidateAsync(CancellationToken cancellation)
+    {
+        var findings = await ReplicaValidator.ValidateAsync(_store, readFiles: false, cancellation).ConfigureAwait(false);
+        _counters.ValidationErrors += findings.Count;
+        foreach (var finding in findings)
+            _options.Logger.LogWarning("{Path}: level {Level}: {Reason}", _path, finding.Level, finding.Message);
+        if (findings.Count > 0) await AuditAsync(cancellation).ConfigureAwait(false);
+        return findings;
     }
 
     /// <summary>A snapshot that replaces one of the same TXID keeps its time, because restores to every later time start there.</summary>
@@ -146,7 +199,8 @@ internal sealed class ReplicaMaintenance
         await _uploader.UploadAsync(compare: true, cancellation).ConfigureAwait(false);
         try
         {
-            await SqliteRestore.PlanAsync(_store, null, cancellation).ConfigureAwait(false);
+            await Catalog.RefreshAsync(cancellation).ConfigureAwait(false);
+            await SqliteRestore.PlanAsync(Catalog, null, cancellation).ConfigureAwait(false);
         }
         catch (SqliteRestoreException e)
         {
@@ -158,27 +212,6 @@ internal sealed class ReplicaMaintenance
     {
         _options.Logger.LogWarning("{Path}: writing a snapshot, because the replica is damaged: {Reason}", _path, damage.Message);
         return SnapshotAsync(cancellation);
-    }
-
-    private async Task CompactAsync(int level, CancellationToken cancellation)
-    {
-        LtxFileInfo? file;
-        try
-        {
-            using var scope = await SemaphoreScope.EnterAsync(_uploader.RebaseLock, cancellation).ConfigureAwait(false);
-            file = await _compactor.CompactAsync(level, cancellation).ConfigureAwait(false);
-        }
-        catch (Exception e) when (FileDamage.Is(e))
-        {
-            // The next compaction continues after the snapshot.
-            await RepairAsync(e, cancellation).ConfigureAwait(false);
-            return;
-        }
-
-        if (file is null) return;
-        _changedAt = _options.Time.GetTimestamp();
-        _options.Logger.LogDebug("{Path}: compacted {MinTxId} to {MaxTxId} into level {Level}", _path, file.MinTxId, file.MaxTxId, level);
-        if (_options.VerifyCompaction) await ValidateAsync(cancellation).ConfigureAwait(false);
     }
 
     private Task ExpireLevel0Async(CancellationToken cancellation) =>
@@ -200,15 +233,6 @@ internal sealed class ReplicaMaintenance
             _counters.ValidationErrors++;
             _options.Logger.LogWarning("{Path}: retention waits for a later snapshot: {Reason}", _path, e.Message);
         }
-    }
-
-    private async Task ValidateAsync(CancellationToken cancellation)
-    {
-        var findings = await ReplicaValidator.ValidateAsync(_store, readFiles: false, cancellation).ConfigureAwait(false);
-        _counters.ValidationErrors += findings.Count;
-        foreach (var finding in findings)
-            _options.Logger.LogWarning("{Path}: level {Level}: {Reason}", _path, finding.Level, finding.Message);
-        if (findings.Count > 0) await AuditAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <param name="Interval">The job is due once in each period of this length.</param>

@@ -21,6 +21,8 @@ internal sealed class ReplicaUploader(
     private long _syncedTicks;
     private bool _isChecked;
 
+    public ReplicaCatalog Catalog { get; } = new(store);
+
     /// <summary>I2. Its holder must not wait for an upload.</summary>
     public SemaphoreSlim RebaseLock { get; } = new(1);
 
@@ -79,7 +81,7 @@ internal sealed class ReplicaUploader(
         for (var txId = local.ReplicatedTxId.Next; txId <= local.TxId; txId = txId.Next)
         {
             if (staging.Verify(txId) is not { } header) return false;
-            var file = await store.UploadAsync(0, staging.PathOf(txId), cancellation).ConfigureAwait(false);
+            var file = Catalog.Add(await store.UploadAsync(0, staging.PathOf(txId), cancellation).ConfigureAwait(false));
             staging.MarkReplicated(txId, header.Timestamp.ToUnixTimeMilliseconds());
             options.Logger.LogDebug("{Path}: uploaded transaction {TxId}, {Bytes} bytes", path, txId, file.Bytes);
         }
@@ -91,11 +93,13 @@ internal sealed class ReplicaUploader(
     private async Task CompareAsync(CancellationToken cancellation)
     {
         // Every writer adds to level 0 first. The other levels matter only after a break, or if level 0 was emptied.
-        bool isOurs = _comparedAt is not null
-            && await TryContinueAsync(await FindNewestAsync(0, cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
+        bool isOurs = _comparedAt is not null && staging.Position is { ReplicatedTxId: var last }
+            && await store.ListFromAsync(0, last, cancellation).ConfigureAwait(false) is var syncs
+            && await TryContinueAsync(syncs.MaxBy(file => file.MaxTxId), cancellation).ConfigureAwait(false);
         if (!isOurs)
         {
-            var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
+            await Catalog.ForgetAsync().ConfigureAwait(false);
+            var newest = await FindNewestAsync(cancellation).ConfigureAwait(false);
             if (!await TryContinueAsync(newest, cancellation).ConfigureAwait(false))
             {
                 if (staging.Position is { } local)
@@ -135,6 +139,7 @@ internal sealed class ReplicaUploader(
             ? await ReadHeaderAsync(newest, cancellation).ConfigureAwait(false) == ours
             : await HasTimestampAsync(newest, millis, cancellation).ConfigureAwait(false);
         if (!isOurs || !await IsWholeAsync(newest, cancellation).ConfigureAwait(false)) return false;
+        Catalog.Add(newest);
         staging.MarkReplicated(txId, millis);
         return true;
     }
@@ -170,24 +175,16 @@ internal sealed class ReplicaUploader(
     private async Task RebaseAsync(CancellationToken cancellation)
     {
         using var scope = await SemaphoreScope.EnterAsync(RebaseLock, cancellation).ConfigureAwait(false);
-        var newest = await FindNewestAsync(LtxFileInfo.SnapshotLevel, cancellation).ConfigureAwait(false);
+
+        // The first rebase follows a listing at once.
+        if (staging.Position is not null) await Catalog.ForgetAsync().ConfigureAwait(false);
+        var newest = await FindNewestAsync(cancellation).ConfigureAwait(false);
         long? millis = newest is null ? null : await store.FindMillisAsync(newest, cancellation).ConfigureAwait(false);
         HasUnverifiedHistory = newest is not null && newest.MaxTxId != RestoredTxId;
         monitor.Rebase(newest?.MaxTxId ?? TxId.Zero, millis ?? 0);
     }
 
     /// <summary>Among equals the lowest level wins, because a snapshot has a timestamp of its own.</summary>
-    private async Task<LtxFileInfo?> FindNewestAsync(int levelMax, CancellationToken cancellation)
-    {
-        LtxFileInfo? newest = null;
-        for (int level = 0; level <= levelMax; level++)
-        {
-            foreach (var file in await store.ListAsync(level, cancellation).ConfigureAwait(false))
-            {
-                if (newest is null || file.MaxTxId > newest.MaxTxId) newest = file;
-            }
-        }
-
-        return newest;
-    }
+    private async Task<LtxFileInfo?> FindNewestAsync(CancellationToken cancellation) =>
+        (await Catalog.ListAllAsync(cancellation).ConfigureAwait(false)).MaxBy(file => file.MaxTxId);
 }

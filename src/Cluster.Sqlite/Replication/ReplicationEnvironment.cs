@@ -25,7 +25,8 @@ internal static class ReplicationEnvironment
         if (Get("SYNC_INTERVAL") is not { } text) return (target, options);
         if (!GoDuration.TryParse(text, out var interval) || interval == TimeSpan.Zero)
             throw new FormatException($"REPLICATE_SYNC_INTERVAL: expected a duration such as 1s or 500ms, got '{text}'");
-        return (target, options with { SyncInterval = interval, MonitorInterval = new[] { interval, options.MonitorInterval }.Min() });
+        if (interval < options.MonitorInterval) options = options with { MonitorInterval = interval };
+        return (target, options with { SyncInterval = interval });
 
         string? Get(string name) => ValueOf(environment, name);
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage;
@@ -36,6 +37,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>Cancelled after the final sync, which needs the lease and should not repeat an upload that is under way.</summary>
     private readonly CancellationTokenSource _closing = new();
     private readonly SemaphoreSlim _syncing = new(1);
+    private readonly SemaphoreSlim _maintaining = new(1);
     private readonly List<Task> _loops = [];
     private IReplicaStore? _ownedStore;
     private int _comparedAcquisitions;
@@ -67,6 +69,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     /// <summary>False while the database does not exist.</summary>
     internal bool IsOpen => _monitor.IsOpen;
+
+    internal bool IsStopped => Volatile.Read(ref _stop) is not null;
 
     internal bool IsStandingBy => !_staging.IsHeld;
 
@@ -138,6 +142,58 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <exception cref="FileNotFoundException">The database does not exist.</exception>
     public Task<SqliteReplicationStatus> SyncAsync(CancellationToken cancellation = default) => SyncAsync(wait: true, cancellation);
 
+    /// <summary>Syncs, and writes a snapshot of the live database. Null if the database does not exist.</summary>
+    public Task<LtxFileInfo?> SnapshotAsync(CancellationToken cancellation = default) =>
+        SyncAndRunAsync(_maintenance.SnapshotAsync, cancellation);
+
+    /// <summary>Syncs, and merges the new files of the level below into a file of level 1 to 8. Null if there is none to merge.</summary>
+    /// <exception cref="InvalidOperationException">The replica is encrypted, and there is no identity.</exception>
+    public Task<LtxFileInfo?> CompactAsync(int level, CancellationToken cancellation = default) => _uploader.Catalog.CanRead
+        ? SyncAndRunAsync(token => _maintenance.CompactAsync(level, token), cancellation)
+        : throw new InvalidOperationException("Compaction needs an age identity.");
+
+    /// <summary>Syncs, writes a snapshot if one is due, and deletes the expired files.</summary>
+    public Task EnforceRetentionAsync(CancellationToken cancellation = default) => SyncAndRunAsync(async token =>
+    {
+        await _maintenance.EnforceRetentionAsync(Status.ReplicatedTxId, token).ConfigureAwait(false);
+        return true;
+    }, cancellation);
+
+    /// <summary>Syncs, and returns the replica's gaps and overlaps. If one prevents a restore, it writes a snapshot.</summary>
+    public Task<IReadOnlyList<ReplicaFinding>> ValidateAsync(CancellationToken cancellation = default) =>
+        SyncAndRunAsync(_maintenance.ValidateAsync, cancellation);
+
+    /// <summary>Syncs, and reads the whole database. Writers continue meanwhile.</summary>
+    /// <exception cref="FileNotFoundException">The database does not exist.</exception>
+    public Task<SqliteChecksum> ComputeChecksumAsync(CancellationToken cancellation = default) => SyncAndRunAsync(async token =>
+    {
+        using var snapshot = _monitor.OpenSnapshot() ?? throw Missing();
+        await _uploader.UploadAsync(compare: false, token).ConfigureAwait(false);
+        return await WorkerPool.Shared.RunAsync(() => snapshot.ComputeChecksum(token), token).ConfigureAwait(false);
+    }, cancellation);
+
+    /// <summary>Captures, and copies the WAL into the database. False if a transaction of another connection prevents that.</summary>
+    /// <param name="truncate">Also empties the WAL file. Writers may be blocked for the busy timeout.</param>
+    /// <exception cref="FileNotFoundException">The database does not exist.</exception>
+    public async Task<bool> CheckpointAsync(bool truncate = false, CancellationToken cancellation = default)
+    {
+        await SyncAsync(wait: false, cancellation).ConfigureAwait(false);
+        return await WorkerPool.Shared.RunAsync(() => _monitor.Checkpoint(truncate), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The status now and after each capture or upload, until the replicator stops. A slow reader gets only the latest.</summary>
+    public async IAsyncEnumerable<SqliteReplicationStatus> WatchAsync([EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _closing.Token);
+        for (SqliteReplicationStatus? last = null; ; cancellation.ThrowIfCancellationRequested())
+        {
+            var (isClosed, moved, status) = (_closing.IsCancellationRequested, _staging.Moved, Status);
+            if (status.TxId != last?.TxId || status.ReplicatedTxId != last.ReplicatedTxId) yield return last = status;
+            if (isClosed) yield break;
+            await moved.WaitAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     /// <summary>Makes a final sync and closes the database. Cancelling abandons that sync.</summary>
     /// <exception cref="IOException">The final sync failed. The next start uploads what is missing.</exception>
     public Task StopAsync(CancellationToken cancellation = default)
@@ -165,7 +221,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _closing.Token);
         bool exists = await Task.Run(() => TrySyncAsync(wait, either.Token), cancellation).ConfigureAwait(false);
-        return exists ? Status : throw new FileNotFoundException($"{_path} does not exist or is empty", _path);
+        return exists ? Status : throw Missing();
     }
 
     /// <summary>Closes without a final sync.</summary>
@@ -176,14 +232,10 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     /// <summary>Each file costs a request, so a slow store keeps up only with fewer, larger ones. False if nothing was tried.</summary>
     internal bool CaptureUnlessThrottled() =>
-        !(_uploader.HasBacklog && (_options.Time.GetUtcNow() - _monitor.CapturedAt)?.Duration() < ThrottleMax) && _monitor.Capture();
+        !(_uploader.HasBacklog && (_options.Time.GetUtcNow() - _monitor.CapturedAt)?.Duration() < ThrottleMax)
+        && (!_options.DefersCaptures || _captureLoop.Error is not null || _monitor.IsCaptureDue()) && _monitor.Capture();
 
     internal bool CheckpointIfDue() => _monitor.CheckpointIfDue();
-
-    internal Task SnapshotAsync(CancellationToken cancellation) => WriteAsync(_maintenance.SnapshotAsync, cancellation);
-
-    internal Task EnforceRetentionAsync(CancellationToken cancellation) =>
-        WriteAsync(token => _maintenance.EnforceRetentionAsync(Status.ReplicatedTxId, token), cancellation);
 
     /// <summary>Returns the time until the next job is due.</summary>
     internal async Task<TimeSpan> MaintainAsync()
@@ -209,7 +261,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
             if (_lease is not null && !IsStandingBy) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e)
-            when (e is LeaseException or ObjectStoreException and ({ IsTransient: true } or { Problem: ObjectStoreProblem.Full }))
+            when (e is ReplicaLeaseException or ObjectStoreException and ({ IsTransient: true } or { Problem: ObjectStoreProblem.Full }))
         {
             _options.Logger.LogWarning("{Path}: cannot write to the replica yet: {Reason}", _path, e.Message);
         }
@@ -225,30 +277,17 @@ public sealed class SqliteReplicator : IAsyncDisposable
         {
             try
             {
-                await WriteAsync(Restore, cancellation).ConfigureAwait(false);
+                var restore = new ReplicatorRestore(_path, store, _staging, _monitor, _uploader, _options);
+                await WriteAsync(restore.RunAsync, cancellation).ConfigureAwait(false);
                 return;
             }
-            catch (LeaseException e)
+            catch (ReplicaLeaseException e)
             {
                 if (!isReported) _options.Logger.LogWarning("{Path}: the restore waits for the lease: {Reason}", _path, e.Message);
             }
 
             var pause = new[] { _options.SyncInterval, TimeSpan.FromSeconds(1) }.Min();
             await Task.Delay(pause, _options.Time, cancellation).ConfigureAwait(false);
-        }
-
-        async Task Restore(CancellationToken token)
-        {
-            if (Status.TxId > Status.ReplicatedTxId) await _uploader.UploadAsync(compare: true, token).ConfigureAwait(false);
-            var options = new SqliteRestoreOptions
-            {
-                IfReplicaExists = true,
-                IfDatabaseNotExists = true,
-                Warning = reason => _options.Logger.LogWarning("{Path}: {Reason}", _path, reason),
-            };
-            var plan = await SqliteRestore.RestoreAsync(store, _path, options, token).ConfigureAwait(false);
-            _uploader.RestoredTxId = plan?.TxId;
-            if (plan is not null) _options.Logger.LogInformation("{Path}: restored transaction {TxId}", _path, plan.TxId);
         }
     }
 
@@ -282,7 +321,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         {
             if (_uploadLoop.Error is null) await _captured.Reader.ReadAsync(_stopping.Token).ConfigureAwait(false);
             await UploadAsync(compare: false, _closing.Token).ConfigureAwait(false);
-            return _options.SyncInterval > _options.MonitorInterval ? _options.SyncInterval : TimeSpan.Zero;
+            return _options.SyncInterval > _options.MonitorInterval && !_options.DefersCaptures ? _options.SyncInterval : TimeSpan.Zero;
         }
     }
 
@@ -307,9 +346,23 @@ public sealed class SqliteReplicator : IAsyncDisposable
         return exists;
     }
 
+    private async Task<T> SyncAndRunAsync<T>(Func<CancellationToken, Task<T>> job, CancellationToken cancellation)
+    {
+        using var scope = await SemaphoreScope.EnterAsync(_maintaining, cancellation).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _closing.Token);
+        await Task.Run(() => TrySyncAsync(wait: true, either.Token), cancellation).ConfigureAwait(false);
+        Task<T>? run = null;
+        await WriteAsync(held => _maintenance.RunAsync(token => run = job(token), held), either.Token).ConfigureAwait(false);
+        return await run!.ConfigureAwait(false);
+    }
+
+    private FileNotFoundException Missing() => new($"{_path} does not exist or is empty", _path);
+
     private Task UploadAsync(bool compare, CancellationToken cancellation) => WriteAsync(async token =>
     {
         int acquisitions = _lease?.Acquisitions ?? 0;
+        if (acquisitions != _comparedAcquisitions) await _uploader.Catalog.ForgetAsync().ConfigureAwait(false);
         await _uploader.UploadAsync(compare || acquisitions != _comparedAcquisitions, token).ConfigureAwait(false);
         _comparedAcquisitions = acquisitions;
         await _maintenance.AuditAfterRebaseAsync(token).ConfigureAwait(false);
@@ -339,7 +392,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
                 catch (Exception e)
                 {
                     if (e is not OperationCanceledException) failure = e;
-                    if (!retries || e is LeaseException) break;
+                    if (!retries || e is ReplicaLeaseException) break;
                 }
 
                 await Task.Delay(_options.ShutdownSyncInterval, _options.Time, either.Token)
@@ -362,6 +415,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         await _closing.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(_loops).ConfigureAwait(false);
         using var scope = await SemaphoreScope.EnterAsync(_syncing, CancellationToken.None).ConfigureAwait(false);
+        using var maintained = await SemaphoreScope.EnterAsync(_maintaining, CancellationToken.None).ConfigureAwait(false);
         if (_lease is not null) await _lease.ReleaseAsync().ConfigureAwait(false);
         _monitor.Dispose();
         _staging.Dispose();

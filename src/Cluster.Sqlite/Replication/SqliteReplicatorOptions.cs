@@ -15,8 +15,11 @@ public sealed record SqliteReplicatorOptions
     /// <summary>Holds the position and the files that wait for upload. Null: ".NAME-replicate" next to the database.</summary>
     public string? MetaPath { get; init; }
 
-    /// <summary>How often commits are captured. The commits of one interval share a transaction id.</summary>
-    public TimeSpan MonitorInterval { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// How often commits are captured. The commits of one capture share a transaction id and a file.
+    /// Unless this is set, a longer <see cref="SyncInterval"/> gets one capture, and one more for every <see cref="CheckpointPages"/>.
+    /// </summary>
+    public TimeSpan MonitorInterval { get => GivenMonitorInterval ?? TimeSpan.FromSeconds(1); init => GivenMonitorInterval = value; }
 
     /// <summary>How often captured files are uploaded.</summary>
     public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(1);
@@ -77,6 +80,10 @@ public sealed record SqliteReplicatorOptions
 
     /// <summary>Gets failures, full copies and snapshots.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
+
+    internal TimeSpan? GivenMonitorInterval { get; init; }
+
+    internal bool DefersCaptures => GivenMonitorInterval is null && SyncInterval > MonitorInterval;
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

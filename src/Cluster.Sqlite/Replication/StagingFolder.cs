@@ -23,6 +23,7 @@ internal sealed class StagingFolder : IDisposable
     private readonly SafeFileHandle _file;
     private volatile LocalPosition? _position;
     private volatile PageChecksums? _checksums;
+    private volatile TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <exception cref="IOException">Another replicator holds the folder.</exception>
     /// <param name="mayWait">A folder that is in use is no error. Call <see cref="TryHold"/> before anything else.</param>
@@ -47,6 +48,9 @@ internal sealed class StagingFolder : IDisposable
 
     /// <summary>Null until the first rebase.</summary>
     public LocalPosition? Position => _position;
+
+    /// <summary>Completes when the position is saved next.</summary>
+    public Task Moved => _moved.Task;
 
     public bool IsHeld => _checksums is not null;
 
@@ -129,10 +133,11 @@ internal sealed class StagingFolder : IDisposable
         lock (_saving) Save(_position! with { Wal = null });
     }
 
-    /// <summary>Drops the pending files. The next transaction follows the replica's newest and is a full copy.</summary>
-    public void Rebase(TxId txId, long millis)
+    /// <summary>Drops the pending files. The next transaction follows the replica's newest.</summary>
+    /// <param name="wal">Of a database with that state, which the checksums describe. Null: a full copy follows.</param>
+    public void Rebase(TxId txId, long millis, CapturePosition? wal = null)
     {
-        lock (_saving) Save(new LocalPosition(txId, txId, millis, null, 0));
+        lock (_saving) Save(new LocalPosition(txId, txId, millis, wal, wal is null ? 0 : Checksums.Digest));
         RandomAccess.FlushToDisk(_file); // I3
         DeleteStaleFiles();
     }
@@ -168,6 +173,7 @@ internal sealed class StagingFolder : IDisposable
         position.Write(bytes);
         RandomAccess.Write(_file, bytes, 0);
         _position = position;
+        Interlocked.Exchange(ref _moved, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
     private void DeleteStaleFiles()

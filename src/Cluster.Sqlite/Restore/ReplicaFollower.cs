@@ -34,7 +34,8 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
             return Position;
 
         // A follower that keeps up finds all it needs in level 0.
-        var syncs = running ? await store.ListAsync(0, cancellation).ConfigureAwait(false) : [];
+        var from = _anchor is { Level: 0 } ? _anchor.MinTxId : Position;
+        var syncs = running ? await store.ListFromAsync(0, from, cancellation).ConfigureAwait(false) : [];
         var chain = LtxChain.From(Position, syncs);
         if (syncs.Count == 0 || syncs[^1].MaxTxId != (chain.Count > 0 ? chain[^1].MaxTxId : Position))
             chain = await LtxChain.ToLatestAsync(store, Position, cancellation).ConfigureAwait(false);
@@ -57,7 +58,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
     {
         Dispose();
         (Position, _anchor) = (TxId.Zero, null);
-        var restore = new RestoreJob(store, _path, options?.Restore ?? new(), cancellation)
+        var restore = (options?.Restore ?? new()) with
         {
             BeforePublish = (database, plan) =>
             {
@@ -70,7 +71,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
         try
         {
             if (!File.Exists(_path))
-                await restore.RunAsync().ConfigureAwait(false);
+                await new RestoreJob(store, _path, restore, cancellation).RunAsync().ConfigureAwait(false);
         }
         catch (SqliteRestoreException error) when (error.Problem == SqliteRestoreProblem.NoBackup)
         {
@@ -92,6 +93,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
     /// <summary>
     /// The last TXID that the copy shares with the replica's history, or zero if that cannot be shown.
     /// Another history begins with a full copy, so the files after a shared TXID replace every page that differs.
+    /// Or it begins with a restore, and then a file ends at its first TXID (<see cref="ReplicatorRestore"/>).
     /// </summary>
     private async Task<TxId> FindStartAsync(CancellationToken cancellation)
     {

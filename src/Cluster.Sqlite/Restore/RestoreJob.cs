@@ -16,9 +16,6 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
 
     private static readonly string[] JournalSuffixes = ["-wal", "-journal"];
 
-    /// <summary>Runs on the finished database, before it gets its name.</summary>
-    public Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
-
     /// <summary>Null: only the owner has access.</summary>
     public UnixFileMode? Mode { get; init; }
 
@@ -82,7 +79,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
             throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process created {path} during the restore");
         ClearSideFiles();
         if (Mode is { } mode && !OperatingSystem.IsWindows()) File.SetUnixFileMode(output.Content.Path, mode);
-        BeforePublish?.Invoke(output.Content, plan);
+        options.BeforePublish?.Invoke(output.Content, plan);
         if (!output.Publish(replace: false))
             throw OutputExists();
     }

@@ -1,3 +1,4 @@
+using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;
@@ -40,6 +41,9 @@ public sealed record SqliteRestoreOptions
 
     /// <summary>Receives the faults that the restore works around.</summary>
     public Action<string>? Warning { get; init; }
+
+    /// <summary>Runs on the finished database, before it gets its name.</summary>
+    internal Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
 
     internal void Validate()
     {

@@ -46,6 +46,13 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData(1, "restore -f -follow-interval 0s -o OUT URL", "duration")]
     [InlineData(1, "restore -parallelism 0 -o OUT URL", "1 to 256")]
     [InlineData(1, "restore -identity CONFIG -o OUT URL", "invalid identity")]
+    [InlineData(0, "query URL VALUES('a,\"',NULL,'',x'0aff',1.5)", "\"a,\"\"\",,\"\",0AFF,1.5")]
+    [InlineData(0, "query -json URL VALUES(0);VALUES('é',NULL,9e999);", "{\"column1\":\"é\",\"column2\":null,\"column3\":\"Inf\"}")]
+    [InlineData(0, "query -stats -txid 0000000000000002 URL SELECT*FROM[sqlite_schema]", "of TXID 0000000000000002")]
+    [InlineData(1, "query -txid 00000000000000ff URL VALUES(1)", "the latest is 000000000000000d")]
+    [InlineData(1, "query URL PRAGMA[user_version]=1", "readonly database")]
+    [InlineData(1, "query URL SELECT*FROM[missing]", "no such table")]
+    [InlineData(1, "query URL ;", "no SQL statement")]
     [InlineData(1, "ltx -level 10 URL", "0 to 9")]
     [InlineData(1, "validate FOLDER", "no LTX files")]
     public async Task Queries_and_rejected_calls_explain_themselves_and_create_nothing(int exitCode, string call, string text)

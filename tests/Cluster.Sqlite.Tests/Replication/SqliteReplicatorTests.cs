@@ -162,12 +162,12 @@ public class SqliteReplicatorTests : ReplicatorTestBase
         await using var first = await SqliteReplicator.StartAsync(other.Path, Replica, options);
         await first.SyncAsync();
         await using var second = await StartAsync(options);
-        await Assert.ThrowsAsync<LeaseException>(() => second.SyncAsync());
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => second.SyncAsync());
 
         Time.Advance(TimeSpan.FromHours(2));
         await WriteAsync(second);
         other.Insert();
-        await Assert.ThrowsAsync<LeaseException>(() => first.SyncAsync());
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => first.SyncAsync());
         await AssertRestoresAsync();
 
         await second.StopAsync();

@@ -96,21 +96,21 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         time.Advance(TimeSpan.FromSeconds(20));
         await rivals[0].RenewAsync(first);
         time.Advance(TimeSpan.FromSeconds(20));
-        Assert.Equal(first.Owner, (await Assert.ThrowsAsync<LeaseException>(() => rivals[1].AcquireAsync())).Owner);
+        Assert.Equal(first.Owner, (await Assert.ThrowsAsync<ReplicaLeaseException>(() => rivals[1].AcquireAsync())).Owner);
 
         // The result of the last renewal was dropped, as if its reply had been lost.
         first = await rivals[0].RenewAsync(first);
         time.Advance(TimeSpan.FromSeconds(30));
         var second = await RaceAsync();
-        await Assert.ThrowsAsync<LeaseException>(() => rivals[0].RenewAsync(first));
-        await Assert.ThrowsAsync<LeaseException>(() => rivals[0].ReleaseAsync(first));
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => rivals[0].RenewAsync(first));
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => rivals[0].ReleaseAsync(first));
         await rivals[0].ReleaseAsync(second);
         Assert.Equal((1, 2, 3), (first.Generation, second.Generation, (await RaceAsync()).Generation));
 
-        async Task<Lease> RaceAsync()
+        async Task<ReplicaLease> RaceAsync()
         {
             var attempts = rivals.Select(rival => rival.AcquireAsync()).ToArray();
-            await Assert.ThrowsAsync<LeaseException>(() => Task.WhenAll(attempts));
+            await Assert.ThrowsAsync<ReplicaLeaseException>(() => Task.WhenAll(attempts));
             return await Assert.Single(attempts, attempt => attempt.IsCompletedSuccessfully);
         }
     }

@@ -1,27 +1,26 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Node.SqliteCluster;
 using Cluster.Sqlite;
-using Cluster.Storage.Sqlite;
+using static Cluster.Node.CommandLine.Sqlite.StateOptions;
 
 namespace Cluster.Node.CommandLine.Sqlite;
 
 /// <summary>`sqlite restore`: creates a database from a replica, prints the plan for that, or follows the replica.</summary>
-internal sealed partial class SqliteRestoreVerb
+internal sealed class SqliteRestoreVerb
 {
     private readonly Command _command = new("restore", "Restores a database to its latest state, a TXID or a time.");
     private readonly ReplicaArgument _source;
-    private readonly Option<string> _output, _txId, _timestamp, _integrity, _parallelism, _interval;
+    private readonly StateOptions _state;
+    private readonly Option<string> _output, _integrity, _parallelism, _interval;
     private readonly Option<bool> _dryRun, _follow, _ifMissing, _ifReplica;
 
     private SqliteRestoreVerb()
     {
         _output = Add<string>("-o", "The file to create. Default: the database's own path.", "PATH");
-        _txId = Add<string>("--txid", "Restores this TXID: 16 hexadecimal digits, as `sqlite ltx` prints them.", "TXID");
-        _timestamp = Add<string>("--timestamp", "Restores the last state before this time, such as 2026-01-31T09:15:00Z.", "TIME");
+        _state = new StateOptions(_command, "Restores");
         _dryRun = Add<bool>("--dry-run", "Prints the plan and writes nothing.");
         _integrity = Add<string>("--integrity-check", "Has SQLite check the result. Default: none.", "none|quick|full");
         _parallelism = Add<string>("--parallelism", "How many files are downloaded at once. Default: 8.", "N");
@@ -48,11 +47,6 @@ internal sealed partial class SqliteRestoreVerb
         output.WriteLine($"would restore {Describe(plan)}");
     }
 
-    private static TxId? ParseTxId(string text) => TxId.TryParse(text, out var id) && !id.IsZero ? id : null;
-
-    private static DateTimeOffset? ParseTime(string text) =>
-        Rfc3339().IsMatch(text) && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) ? time : null;
-
     private static int? ParseParallelism(string text) =>
         int.TryParse(text, CultureInfo.InvariantCulture, out int count) && count is > 0 and <= SqliteRestoreOptions.ParallelismMax
             ? count
@@ -64,14 +58,6 @@ internal sealed partial class SqliteRestoreVerb
     private static TimeSpan? ParseInterval(string text) =>
         GoDuration.TryParse(text, out var interval) && interval is { TotalMilliseconds: >= 1, TotalHours: <= 24 } ? interval : null;
 
-    private static T? Read<T>(ParseResult parsed, Option<string> option, Func<string, T?> parse, string expected)
-        where T : struct => parsed.GetValue(option) is { } text
-        ? parse(text.Trim()) ?? throw new SettingsException($"{option.Name[1..]}: expected {expected}, got '{text}'")
-        : null;
-
-    [GeneratedRegex(@"^\d{4}-\d\d-\d\d[Tt ][\d:.,]+ ?([Zz]|[+-]\d\d:?\d\d)$")]
-    private static partial Regex Rfc3339();
-
     private Option<T> Add<T>(string name, string description, string? value = null)
     {
         var option = new Option<T>(name) { Description = description, HelpName = value };
@@ -81,16 +67,12 @@ internal sealed partial class SqliteRestoreVerb
 
     private SqliteRestoreOptions ReadOptions(ParseResult parsed)
     {
-        var options = new SqliteRestoreOptions
+        var options = _state.Parse(parsed) with
         {
-            TxId = Read(parsed, _txId, ParseTxId, "16 hexadecimal digits above zero, such as 000000000000001a for 26"),
-            Timestamp = Read(parsed, _timestamp, ParseTime, "a time with its zone, such as 2026-01-31T09:15:00Z"),
             IntegrityCheck = Read(parsed, _integrity, ParseCheck, "none, quick or full") ?? IntegrityCheck.None,
             IfDatabaseNotExists = parsed.GetValue(_ifMissing),
             IfReplicaExists = parsed.GetValue(_ifReplica),
-            Warning = text => parsed.InvocationConfiguration.Error.WriteLine($"cluster: warning: {text}"),
         };
-        if (options is { TxId: not null, Timestamp: not null }) throw new SettingsException("cannot specify both -txid and -timestamp");
         if (parsed.GetValue(_follow) && (options.TxId is not null || options.Timestamp is not null || parsed.GetValue(_dryRun)))
             throw new SettingsException("-f cannot be combined with -txid, -timestamp or -dry-run");
         int? parallelism = Read(parsed, _parallelism, ParseParallelism, $"a number from 1 to {SqliteRestoreOptions.ParallelismMax}");

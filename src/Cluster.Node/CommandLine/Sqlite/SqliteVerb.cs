@@ -19,6 +19,7 @@ internal static class SqliteVerb
         group.Add(ReplicateVerb.Create());
         if (arguments is [_, "replicate", ..]) return group;
         group.Add(SqliteRestoreVerb.Create());
+        group.Add(SqliteQueryVerb.Create());
         group.Add(SqliteLtxVerb.Create());
         group.Add(SqliteValidateVerb.Create());
         foreach (var verb in DatabaseVerbs.Create().Concat(ControlVerbs.Create())) group.Add(verb);

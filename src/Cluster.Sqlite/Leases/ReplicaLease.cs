@@ -3,10 +3,10 @@ using Cluster.Storage;
 namespace Cluster.Sqlite;
 
 /// <summary>The right to write a replica until a given time. <see cref="Tag"/> identifies the stored version.</summary>
-internal sealed record Lease(long Generation, DateTimeOffset ExpiresAt, string Owner, string Tag);
+public sealed record ReplicaLease(long Generation, DateTimeOffset ExpiresAt, string Owner, string Tag);
 
 /// <summary>The lease is held by another process, or has been lost.</summary>
-internal sealed class LeaseException(string message, Lease? holder) : StorageException(message)
+public sealed class ReplicaLeaseException(string message, ReplicaLease? holder) : StorageException(message)
 {
     public string? Owner { get; } = holder?.Owner;
 

@@ -1,0 +1,109 @@
+using Cluster.Storage.Archive;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite;
+
+/// <summary>The bytes of one file of a replica. Reads that follow each other are fetched in growing ranges. Blocks; thread-safe.</summary>
+internal sealed class FileRanges : IDisposable
+{
+    /// <summary>A file up to this size is fetched whole, which takes about as long as any request.</summary>
+    private const int SmallBytesMax = 64 << 10;
+    private const int RangeBytesMax = 1 << 20;
+
+    private readonly Func<CancellationToken, IReplicaFile> _open;
+    private readonly ReadCache _cache;
+
+    /// <summary>Null for a small file. A history can have more of those than a process has descriptors.</summary>
+    private readonly IReplicaFile? _file;
+    private Fetched? _held;
+    private long _smallBytes;
+
+    public FileRanges(IReplicaStore store, LtxFileInfo info, ReadCache cache, CancellationToken cancellation)
+    {
+        _cache = cache;
+        _open = token => Task.Run(() => store.OpenForRangesAsync(info, token), token).GetAwaiter().GetResult();
+        var file = _open(cancellation);
+        (Length, IsAuthenticated) = (file.Length, file is EncryptedReplicaFile);
+        if (!IsSmall)
+        {
+            _file = file;
+            return;
+        }
+
+        // Level 0 expires within minutes. What is held of it stays readable.
+        var whole = FetchSmall(file, cancellation);
+        if (info.Level == 0 && cache.TryReserve(Length)) _held = whole;
+        else cache.Put(this, 0, whole, Length);
+    }
+
+    public long Length { get; }
+
+    public bool IsSmall => Length <= SmallBytesMax;
+
+    /// <summary>Decryption proves every byte that is read.</summary>
+    public bool IsAuthenticated { get; }
+
+    public long FetchedBytes => _file?.FetchedBytes ?? Volatile.Read(ref _smallBytes);
+
+    /// <param name="inSequence">False for a read that is no part of a scan, and must not interrupt one.</param>
+    public ReadOnlySpan<byte> Read(long offset, int count, bool inSequence, CancellationToken cancellation)
+    {
+        if (offset < 0 || offset > Length - count) throw LtxException.Truncated("content");
+        var range = _held ?? _cache.Find<Fetched>(this, 0);
+        if (range is null || offset < range.Offset || offset + count > range.Offset + range.Bytes.Length)
+        {
+            long ahead = inSequence && range?.IsFollowedBy(offset) == true ? 2L * range.Bytes.Length : 0;
+            ahead = Math.Min(Math.Min(ahead, Length - offset), Math.Min(RangeBytesMax, _cache.BytesMax / 8));
+            range = IsSmall ? FetchSmall(_open(cancellation), cancellation) : Fetch(_file!, offset, Math.Max(count, ahead), cancellation);
+            if (inSequence || IsSmall) _cache.Put(this, 0, range, range.Bytes.Length);
+        }
+
+        return range.Bytes.AsSpan((int)(offset - range.Offset), count);
+    }
+
+    public Stream ReadAll(CancellationToken cancellation) => new Sequence(this, cancellation);
+
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _held, null) is not null) _cache.Release(Length);
+        _file?.Dispose();
+    }
+
+    private static Fetched Fetch(IReplicaFile file, long offset, long count, CancellationToken cancellation)
+    {
+        var range = new Fetched(offset, new byte[count]);
+        file.Read(offset, range.Bytes, cancellation);
+        return range;
+    }
+
+    private Fetched FetchSmall(IReplicaFile file, CancellationToken cancellation)
+    {
+        using (file)
+        {
+            var whole = Fetch(file, 0, Length, cancellation);
+            Interlocked.Add(ref _smallBytes, file.FetchedBytes);
+            return whole;
+        }
+    }
+
+    private sealed record Fetched(long Offset, byte[] Bytes)
+    {
+        /// <summary>A scan skips the pages of other tables.</summary>
+        public bool IsFollowedBy(long offset) => offset >= Offset && offset <= Offset + (2L * Bytes.Length) + SmallBytesMax;
+    }
+
+    private sealed class Sequence(FileRanges file, CancellationToken cancellation) : ForwardStream
+    {
+        private long _offset;
+
+        public override bool CanRead => true;
+
+        public override int Read(Span<byte> buffer)
+        {
+            int count = (int)Math.Min(buffer.Length, file.Length - _offset);
+            file.Read(_offset, count, inSequence: true, cancellation).CopyTo(buffer);
+            _offset += count;
+            return count;
+        }
+    }
+}

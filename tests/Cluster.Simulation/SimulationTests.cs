@@ -25,19 +25,19 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(219580)] // a follower needs records from the leader's damaged segment
     [InlineData(231882)] // a slot needs the damaged segment, and a replica needs a snapshot
     public void Damage_that_no_repair_in_place_can_mend_passes_all_checks(ulong seed) =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = seed }).BlocksZeroed > 0);
+        Assert.True(Replay(seed).BlocksZeroed > 0);
 
     [Fact]
     public void A_lost_folder_whose_giving_up_was_saved_late_does_not_block_a_roll_call() =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 310310 }).FoldersLost > 1);
+        Assert.True(Replay(310310).FoldersLost > 1);
 
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = seed }).FieldsExpired > 0);
+        Assert.True(Replay(seed).FieldsExpired > 0);
 
     [Fact]
     public void Evicting_a_large_key_takes_no_small_ones_beyond_the_need() =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 417380 }).Evictions > 0);
+        Assert.True(Replay(417380).Evictions > 0);
 
     [Fact]
     public void The_same_seed_gives_the_same_trace()
@@ -135,6 +135,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
         Assert.True(total is { Parkings: > 0, ParkedShardsDoubted: > 0 }, total.ToString());
     }
+
+    /// <summary>Other elections would give these seeds other histories, without the case that each stands for.</summary>
+    private static Coverage Replay(ulong seed) => SimulatedWorld.Run(new SimulationOptions { Seed = seed, ElectsEarly = false });
 
     private static ulong FingerprintOf(SimulationOptions options)
     {

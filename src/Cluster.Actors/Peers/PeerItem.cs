@@ -196,6 +196,9 @@ internal static partial class PeerItem
     /// <summary>In the state byte of a replica status.</summary>
     private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40;
 
+    /// <summary>In the outcome of a pull answer.</summary>
+    private const byte NoLeaseBit = 0x80;
+
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
         byte first = from.U8();
@@ -247,7 +250,7 @@ internal static partial class PeerItem
         var answer = message.Answer;
         to.I64(answer.Number);
         to.I64(answer.Term.Value);
-        to.U8((byte)answer.Outcome);
+        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0)));
         to.I64(answer.After.Value);
         to.I64(answer.Last.Value);
         Write(answer.TermStarts, to);
@@ -279,11 +282,13 @@ internal static partial class PeerItem
 
     private static PullAnswerMessage ReadPullAnswer(ref WireReader from, bool byReference)
     {
+        var (number, term, outcome) = (from.I64(), from.I64(), from.U8());
         var answer = new PullAnswer
         {
-            Number = from.I64(),
-            Term = new Term(from.I64()),
-            Outcome = (PullOutcome)from.U8(),
+            Number = number,
+            Term = new Term(term),
+            Outcome = (PullOutcome)(outcome & ~NoLeaseBit),
+            HasNoLease = (outcome & NoLeaseBit) != 0,
             After = new Lsn(from.I64()),
             Last = new Lsn(from.I64()),
             TermStarts = ReadTerms(ref from),

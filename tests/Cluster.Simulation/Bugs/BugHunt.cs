@@ -40,7 +40,7 @@ internal static class BugHunt
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {
-            (PlantedBug.LeaseFromReceiveTime, _) => options with { Reads = ReadMode.Lease },
+            (PlantedBug.LeaseFromReceiveTime or PlantedBug.HintHonouredUnderLease, _) => options with { Reads = ReadMode.Lease },
             (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },

@@ -13,7 +13,7 @@ public sealed class SuspicionTests
     private static readonly Guid Two = TestReplica.Id(2);
 
     [Fact]
-    public void A_closed_connection_ends_the_wait_for_the_random_part_of_the_timeout_only()
+    public void Under_a_lease_a_closed_connection_ends_only_the_random_part_of_the_timeout()
     {
         TestReplica follower = Following(1);
         long heard = follower.Now;
@@ -38,8 +38,23 @@ public sealed class SuspicionTests
         Assert.True(follower.Last<VoteRequest>().PreVote);
     }
 
+    [Theory, InlineData(3, true), InlineData(4, false)]
+    public void A_closed_connection_releases_a_voter_only_in_the_term_that_has_no_lease(long term, bool isReleased)
+    {
+        TestReplica follower = Following(1);
+        follower.Do(core => core.Receive(Leader, new PullAnswer { Term = new Term(3), HasNoLease = true }, follower.Now));
+        follower.Do(core => core.Receive(Leader, TestMessages.Notice(term), follower.Now));
+        follower.Do(core => core.LinkBroken(Leader, follower.Now));
+        follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(term, preVote: true), follower.Now));
+        Assert.Equal(isReleased, follower.Last<VoteReply>().Granted);
+
+        follower.Do(core => core.Receive(Leader, TestMessages.Notice(term), follower.Now));
+        follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(term, preVote: true), follower.Now));
+        Assert.False(follower.Last<VoteReply>().Granted);
+    }
+
     [Fact]
-    public void A_closed_connection_releases_no_voter_from_its_promise()
+    public void Under_a_lease_a_closed_connection_releases_no_voter_from_its_promise()
     {
         TestReplica follower = Following(1);
         follower.Do(core => core.LinkBroken(Leader, follower.Now));

@@ -39,12 +39,20 @@ internal sealed partial class FaultPlan
 
     private void Block(long duration, Func<int, int, bool> isAffected)
     {
+        // A firewall may reset connections, which makes live nodes look dead. Some resets are all that happens.
+        bool resets = world.Options.ElectsEarly && random.Chance(0.4);
+        if (resets && random.Chance(0.2))
+            duration = random.Between(1, 5_000);
         foreach (var from in Nodes)
         {
             foreach (var to in Nodes.Where(other => other != from && isAffected(from.Index, other.Index)))
             {
                 world.Network.Block(from.Index, to.Index);
                 world.Loop.After(duration, () => world.Network.Heal(from.Index, to.Index));
+                if (!resets)
+                    continue;
+                world.Coverage.FalseHints++;
+                Later(random.Around(10_000), () => to.Process?.Links?.ClosedBy(from));
             }
         }
     }

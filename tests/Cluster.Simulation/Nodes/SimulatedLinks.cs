@@ -101,9 +101,12 @@ internal sealed class SimulatedLinks : IShardPeers
         foreach (var peer in _world.Nodes)
         {
             if (peer.Process?.Links is { } links && !_world.Network.IsBlocked(Node, peer) && _world.Random.Chance(0.5))
-                links.Break(links._links[Node.Index], closed: true);
+                links.ClosedBy(Node);
         }
     }
+
+    /// <summary>The next packet from that peer opens the connection again.</summary>
+    public void ClosedBy(SimulatedNode peer) => Break(_links[peer.Index], closed: true);
 
     private SimulatedReplica ReplicaOf(int shard) => _process.Replicas[shard == ShardId.Meta ? _world.DataShards : shard];
 

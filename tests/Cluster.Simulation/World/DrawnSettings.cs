@@ -23,11 +23,15 @@ internal sealed class DrawnSettings
     private readonly int _timelineEntriesMax;
     private readonly long _segmentBytes;
     private readonly bool _hasTightLimits;
+    private readonly bool _electsEarly;
+    private readonly bool _mixesReads;
 
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
         (_random, _coreBug) = (random, options.CoreBug);
         bool isWild = options.Scenario == Scenario.AllFaults;
+        _electsEarly = options.ElectsEarly;
+        _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
         _timelineEntriesMax = random.Chance(0.3) ? 2 : 1024;
@@ -79,7 +83,14 @@ internal sealed class DrawnSettings
 
     public long WalKeepBytes { get; }
 
-    public ReplicaSettings Adjust(ReplicaSettings core) => core with { TimelineEntriesMax = _timelineEntriesMax, Planted = _coreBug };
+    public ReplicaSettings Adjust(ReplicaSettings core) => core with
+    {
+        TimelineEntriesMax = _timelineEntriesMax,
+        Planted = _coreBug,
+        Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
+        AllowsLevel7 = () => _electsEarly,
+        PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
+    };
 
     public ShardStoreOptions Adjust(ShardStoreOptions store) => store with
     {

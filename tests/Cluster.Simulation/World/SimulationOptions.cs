@@ -18,6 +18,9 @@ internal enum Scenario : byte
 
     /// <summary>Clients are always busy, and links lose many messages. Pipelines are often held and retried.</summary>
     LossyLinks,
+
+    /// <summary>Only what the test does.</summary>
+    Scripted,
 }
 
 /// <summary>The parameters of a run. A parameter that is null is drawn from the seed.</summary>
@@ -28,6 +31,9 @@ internal sealed record SimulationOptions
     public Scenario Scenario { get; init; }
 
     public int? Replicas { get; init; }
+
+    /// <summary>Off, elections are those of 0.2.0: no connection that closes releases a voter, and no voter has a head start.</summary>
+    public bool ElectsEarly { get; init; } = true;
 
     /// <summary>Data shards. The meta shard is not counted.</summary>
     public int? Shards { get; init; }

@@ -126,6 +126,9 @@ public record struct PullAnswer
     public Lsn DigestLsn { get; set; }
 
     public ulong Digest { get; set; }
+
+    /// <summary>The leader relies on no lease in this whole term (R2).</summary>
+    internal bool HasNoLease { get; set; }
 }
 
 /// <summary>A replica has made records durable. Monotonic per term and incarnation; the highest counts.</summary>

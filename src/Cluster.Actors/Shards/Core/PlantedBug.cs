@@ -54,4 +54,7 @@ internal enum PlantedBug : byte
 
     /// <summary>A leader begins a change of the configuration while an earlier one is not committed.</summary>
     TwoChangesAtOnce = 18,
+
+    /// <summary>A closed connection releases a voter although its leader may have a lease.</summary>
+    HintHonouredUnderLease = 42,
 }

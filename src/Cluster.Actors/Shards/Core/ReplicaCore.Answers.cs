@@ -93,6 +93,7 @@ public sealed partial class ReplicaCore
         Oldest = _first,
         Head = _last,
         SentAt = NextStamp(now),
+        HasNoLease = _settings.Reads == ReadMode.Quorum && _settings.AllowsLevel7(),
     };
 
     private void SendAnswer(MemberProgress member, in PullAnswer answer, long now)

@@ -33,8 +33,12 @@ public sealed partial class ReplicaCore
     /// A node's failover lasts as long as the longest delay among its shards. The random part can be short, because candidates yield.
     /// </summary>
     private long ElectionDelay() =>
-        (_clockIsWrong ? ClockCampaignTimeouts : 1) * _settings.ElectionTimeoutMicros
+        (_clockIsWrong ? ClockCampaignTimeouts : AwaitsFirstVoter ? 2 : 1) * _settings.ElectionTimeoutMicros
             + _random.Between(0, _settings.ElectionTimeoutMicros / 4);
+
+    private bool AwaitsFirstVoter => _term.IsNone && _settings.PrefersFirstVoter && Configuration.Voters[0].Node != _self;
+
+    private long PreVotePause() => _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4);
 
     /// <summary>The local state permits an election.</summary>
     private bool MayStand =>
@@ -63,7 +67,7 @@ public sealed partial class ReplicaCore
         if (Configuration.Majority == 1)
             return false;
         return now - _startedAt < _settings.ElectionTimeoutMicros
-            || (_heardLeaderAt != long.MinValue && now - _heardLeaderAt < _settings.ElectionTimeoutMicros);
+            || (_suspicion.Since is null && _heardLeaderAt != long.MinValue && now - _heardLeaderAt < _settings.ElectionTimeoutMicros);
     }
 
     public void Receive(Guid from, in VoteRequest request, long now)
@@ -195,7 +199,7 @@ public sealed partial class ReplicaCore
         }
 
         // A pre-vote is harmless, so it is repeated soon. Other voters may still be sticky.
-        _electionAt = now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4);
+        _electionAt = now + _suspicion.Shorten(PreVotePause(), now);
         ForgetLeaderContact();
         if (_role != ReplicaRole.PreCandidate)
             _firstPreVoteRound = _voteRound + 1;

@@ -20,8 +20,8 @@ public enum ReadMode : byte
 // Each voter of a majority has echoed a stamp, so it heard from this leader after the stamp was issued. It then grants no vote for the
 // minimum election timeout, even after a restart. The lease is shorter and starts earlier, at the stamp. Any electing majority contains
 // one of these voters or the leader, which does not vote while it leads.
-// There are two ways around stickiness, and both end the lease. One is a transfer vote, which needs a TimeoutNow from this leader. The
-// other is a configuration without this leader, whose only voter could elect itself.
+// Two ways around stickiness end the lease. One is a transfer vote, which needs a TimeoutNow from this leader. The other is a
+// configuration without this leader, whose only voter could elect itself. The third, LeaderSuspicion, needs a leader without a lease.
 // A crash ends the leadership and the lease.
 public sealed partial class ReplicaCore
 {

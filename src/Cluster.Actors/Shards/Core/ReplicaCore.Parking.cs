@@ -60,6 +60,7 @@ public sealed partial class ReplicaCore
         if (_stopped || _leader != leader || _term != term || _role == ReplicaRole.Leader || heardAt <= _heardLeaderAt)
             return;
         _heardLeaderAt = heardAt;
+        _suspicion.LeaderHeard();
         _electionAt = Math.Max(_electionAt, heardAt + ElectionDelay());
     }
 

@@ -30,6 +30,8 @@ public sealed partial class ReplicaCore
         WakeForLeader(now);
         if (fromLeader && answer.Term == _term)
             HearLeader(from, answer.SentAt, now);
+        if (answer.HasNoLease)
+            _suspicion.LeaderHasNoLease(answer.Term);
 
         if (!InFlux && (AnswersPull(answer) || IsLateAndApplied(answer)))
         {
@@ -80,6 +82,7 @@ public sealed partial class ReplicaCore
     {
         Invariant.Check(_role != ReplicaRole.Leader && (_leader is null || _leader == from || _echo == 0), "I10: one leader per term");
         _heardLeaderAt = now;
+        _suspicion.LeaderHeard();
         _electionAt = now + ElectionDelay();
         if (sentAt > _echo)
             _echo = sentAt;

@@ -2,10 +2,12 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Shards.Core;
 
-// A closed connection suggests that the leader's process has ended. It is no proof, so no voter votes earlier (R2, L1). Only the random
-// part of the election timeout shrinks, to the minimum that keeps candidates apart.
+// A closed connection suggests that the leader's process has ended. A voter that it releases asks for pre-votes at once, which
+// only other released voters grant (R2). Otherwise only the random part of the election timeout shrinks.
 public sealed partial class ReplicaCore
 {
+    private readonly LeaderSuspicion _suspicion;
+
     /// <summary>
     /// The term in which this replica yielded to another candidate. It yields once per term, so one that receives nothing cannot block it.
     /// </summary>
@@ -17,7 +19,12 @@ public sealed partial class ReplicaCore
         if (_stopped)
             return;
         Unpark(now);
-        if (_leader == peer && _role == ReplicaRole.Follower && _heardLeaderAt != long.MinValue)
+        bool isLeader = _leader == peer && _role == ReplicaRole.Follower && _heardLeaderAt != long.MinValue;
+        if (_suspicion.Closed(peer, isLeader, _term, now) && !_clockIsWrong && !IsSticky(now))
+        {
+            Campaign(now);
+        }
+        else if (isLeader)
         {
             long earliest = Math.Max(now, _heardLeaderAt + _settings.ElectionTimeoutMicros);
             _electionAt = Math.Min(_electionAt, earliest + _random.Between(0, _settings.ElectionTimeoutMicros / 32));
@@ -38,7 +45,6 @@ public sealed partial class ReplicaCore
             return;
         _yieldedIn = _term;
         _firstPreVoteRound = _voteRound + 1;
-        _electionAt =
-            Math.Max(_electionAt, now + _random.Between(_settings.ElectionTimeoutMicros / 8, _settings.ElectionTimeoutMicros / 4));
+        _electionAt = Math.Max(_electionAt, now + PreVotePause());
     }
 }

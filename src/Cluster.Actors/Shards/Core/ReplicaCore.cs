@@ -53,6 +53,7 @@ public sealed partial class ReplicaCore
     {
         _settings = start.Settings.Validated();
         _pullSize = new PullSize(_settings);
+        _suspicion = new LeaderSuspicion(_settings);
         _self = start.Node;
         _incarnation = start.State.Incarnation;
         _startedAt = start.Now;

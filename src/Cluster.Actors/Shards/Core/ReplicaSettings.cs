@@ -47,6 +47,12 @@ public sealed record ReplicaSettings
     /// <summary>The length of the lease, from the send stamp that a majority has echoed (R7).</summary>
     public long LeaseMicros => ElectionTimeoutMicros - ElectionTimeoutMicros / 100 * ClockDriftPercent;
 
+    /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/>.</summary>
+    internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
+
+    /// <summary>A new shard's first voter gets a head start, so that a new cluster's leaders are spread as they are placed.</summary>
+    internal bool PrefersFirstVoter { get; init; }
+
     /// <summary>Errors built in on purpose, for the simulator to find. Never set outside tests.</summary>
     internal PlantedBug Planted { get; init; }
 

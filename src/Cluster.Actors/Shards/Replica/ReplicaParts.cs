@@ -166,6 +166,8 @@ internal sealed class ReplicaParts
                 AnswerBytesMax = services.Settings.AnswerBytesMax,
                 Reads = services.Settings.Reads,
                 ClockDriftPercent = services.Settings.ClockDriftPercent,
+                AllowsLevel7 = services.AllowsLevel7,
+                PrefersFirstVoter = true,
             }.Validated(),
             Seed = services.NextSeed(),
             Now = now,

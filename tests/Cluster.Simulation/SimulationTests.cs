@@ -40,6 +40,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(Replay(417380).Evictions > 0);
 
     [Fact]
+    public void A_list_that_is_moved_and_flushed_before_either_commits_causes_no_eviction() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 500529 }).Evictions > 0);
+
+    [Fact]
     public void The_same_seed_gives_the_same_trace()
     {
         for (ulong seed = 1; seed <= 4; seed++)

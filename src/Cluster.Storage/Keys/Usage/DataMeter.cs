@@ -7,6 +7,9 @@ internal sealed class DataMeter(KeyState state, DatabaseTable databases)
 
     /// <summary>A marker also frees the pages that are committed while it waits, so these are measured after each commit.</summary>
     private readonly Queue<(long Sequence, PageOwner Owner)> _markers = [];
+
+    /// <summary>For each space, the sequence number of the newest head that was put there.</summary>
+    private readonly Dictionary<int, long> _newestHeads = [];
     private DataSize _freed, _added, _marked;
     private long _markedAt;
     private long _next;
@@ -34,6 +37,8 @@ internal sealed class DataMeter(KeyState state, DatabaseTable databases)
                 _marked += LivePagesOf(PageKey.OwnerOf(marker));
             }
 
+            if (entries[_next] is { Kind: PendingKind.Put } put && DataSize.Of(put.Hash, put.Location).Heads > 0)
+                _newestHeads[put.Hash.Space] = _next;
             var growth = GrowthOf(entries[_next], entries);
             if (growth.Bytes == 0)
                 continue;
@@ -41,7 +46,7 @@ internal sealed class DataMeter(KeyState state, DatabaseTable databases)
             SumFor(growth) += growth;
         }
 
-        return (Committed + _freed - _marked, _added);
+        return (Live.Measure(databases, HasFlushedHeads(entries.First)) + _freed - _marked, _added);
     }
 
     /// <summary>After a truncation, which reuses sequence numbers.</summary>
@@ -49,7 +54,20 @@ internal sealed class DataMeter(KeyState state, DatabaseTable databases)
     {
         _pending.Clear();
         _markers.Clear();
+        _newestHeads.Clear();
         (_freed, _added, _marked, _next) = (default, default, default, 0);
+    }
+
+    /// <summary>A pending MOVE may have taken committed pages into a database that was then flushed.</summary>
+    private bool HasFlushedHeads(long firstPending)
+    {
+        foreach (var (space, sequence) in _newestHeads)
+        {
+            if (sequence >= firstPending && databases.DatabaseOf(space) == DatabaseTable.None)
+                return true;
+        }
+
+        return false;
     }
 
     private void MeasureMarkers(long firstPending)

@@ -16,9 +16,9 @@ internal sealed class LiveData(EpochDomain epochs)
     public long Entries { get; private set; }
 
     /// <summary>While a flushed database still has heads, no page counts, because any may be theirs.</summary>
-    public DataSize Measure(DatabaseTable databases)
+    public DataSize Measure(DatabaseTable databases, bool hasFlushedHeads = false)
     {
-        DataSize keys = default, pages = _pages;
+        DataSize keys = default, pages = hasFlushedHeads ? default : _pages;
         for (var space = 0; space < _spaces.Length; space++)
         {
             if (_spaces[space].Entries == 0)

@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using MongoDB.Bson;
 
@@ -19,10 +20,19 @@ public sealed partial class Bucket
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
     public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(query), default);
 
+    [OverloadResolutionPriority(-1)] // for a literal null
+    public IEnumerable<T> Find<T>(Expression<Func<T, bool>> filter) => Find<T>(Where(filter));
+
+    /// <summary>Translates a condition into this bucket's names and values, or throws <see cref="BucketError.InvalidInput"/>.</summary>
+    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.FilterOf(filter);
+
+    /// <summary>The stored path of a member, for sorts, indexes and updates.</summary>
+    public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
+
     public IAsyncEnumerable<BsonDocument> FindAsync(BucketQuery? query = null, CancellationToken cancellation = default) =>
         FindAsync<BsonDocument>(query, cancellation);
 
-    /// <summary>As <see cref="Find{T}"/>, but reads the file on the thread pool.</summary>
+    /// <summary>As <see cref="Find{T}(BucketQuery)"/>, but reads the file on the thread pool.</summary>
     public async IAsyncEnumerable<T> FindAsync<T>(
         BucketQuery? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
@@ -39,10 +49,18 @@ public sealed partial class Bucket
 
     public long Count(BucketQuery? query = null, CancellationToken cancellation = default)
     {
-        if (query is not (null or { Filter.ElementCount: 0, Offset: 0, Limit: null }))
+        if (query is not (null or { Filter.ElementCount: 0, Offset: 0, Limit: null, Hint: null }))
             return Explain(query with { Sort = null }, cancellation).Returned;
+        return ReadCatalog().Counters.Documents;
+    }
+
+    /// <summary>The different values of a field in the matches, in ascending order. An array counts as its elements.</summary>
+    public IReadOnlyList<BsonValue> Distinct(string field, BucketQuery? query = null, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(field);
         using var snapshot = _pager.OpenSnapshot();
-        return CatalogOf(snapshot).Counters.Documents;
+        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query), cancellation);
+        return DistinctValues.Of(cursor, FieldPath.Parse(field));
     }
 
     /// <summary>Runs the query and reports how it was answered.</summary>

@@ -22,6 +22,16 @@ public sealed partial class Bucket
     /// <inheritdoc cref="BucketTransaction.Update"/>
     public long Update<T>(BucketQuery query, T update) => Write(transaction => transaction.Update(query, update));
 
+    /// <inheritdoc cref="BucketTransaction.Upsert"/>
+    public UpsertResult Upsert<T>(BucketQuery query, T update) => Write(transaction => transaction.Upsert(query, update));
+
+    /// <inheritdoc cref="BucketTransaction.FindAndUpdate"/>
+    public T? FindAndUpdate<T>(BucketQuery query, object update, bool returnNew = false, bool upsert = false) =>
+        Write(transaction => transaction.FindAndUpdate<T>(query, update, returnNew, upsert));
+
+    /// <inheritdoc cref="BucketTransaction.FindAndDelete"/>
+    public T? FindAndDelete<T>(BucketQuery query) => Write(transaction => transaction.FindAndDelete<T>(query));
+
     /// <inheritdoc cref="BucketTransaction.Transform(BucketQuery, Func{BsonDocument, BsonDocument})"/>
     public long Transform(BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         Write(transaction => transaction.Transform(query, transform));
@@ -31,7 +41,15 @@ public sealed partial class Bucket
 
     /// <inheritdoc cref="BucketTransaction.EnsureIndex"/>
     public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
-        Write(transaction => transaction.EnsureIndex(fields, unique, sparse));
+        ReadOnlyIndex(fields)?.HasOptions(unique, sparse) != true && Write(transaction => transaction.EnsureIndex(fields, unique, sparse));
+
+    /// <inheritdoc cref="BucketTransaction.SetExpiry"/>
+    public bool SetExpiry(string field, TimeSpan? after) =>
+        (ReadOnlyIndex(field) is not { } index || index.ExpirySeconds != after?.TotalSeconds)
+        && Write(transaction => transaction.SetExpiry(field, after));
+
+    /// <inheritdoc cref="BucketTransaction.DeleteExpired"/>
+    public long DeleteExpired(long limit = long.MaxValue) => Write(transaction => transaction.DeleteExpired(limit));
 
     /// <inheritdoc cref="BucketTransaction.DropIndex"/>
     public bool DropIndex(string fields) => Write(transaction => transaction.DropIndex(fields));
@@ -55,7 +73,7 @@ public sealed partial class Bucket
         long writes = Math.Max(1, catalog.Counters.LastChange - _changeAtBegin);
         bool isDue = Interlocked.Add(ref _writesSinceSync, writes) >= _options.SyncThreshold;
         pages.Commit(sync: _options.Durability == Durability.All || (isDue && _options.Durability == Durability.Periodic));
-        _catalog = catalog;
+        _catalog = _expiry.Notice(catalog);
         NotifyWatchers();
         if (!isDue) return;
         Volatile.Write(ref _writesSinceSync, 0);
@@ -69,6 +87,10 @@ public sealed partial class Bucket
         transaction.Commit();
         return result;
     }
+
+    /// <summary>Lets a bucket that takes no writes run the start-up code of its primary. Null on any other.</summary>
+    private StoredIndex? ReadOnlyIndex(string fields) =>
+        _options.ReadOnly || _pager.State.IsReplica ? StoredIndex.Find(ReadCatalog().Indexes, fields) : null;
 
     private BucketTransaction Begin(bool promote, CancellationToken cancellation = default)
     {

@@ -10,6 +10,7 @@ public sealed partial class Bucket : IDisposable
 {
     private readonly BucketOptions _options;
     private readonly Pager _pager;
+    private readonly ExpiryTimer _expiry;
     private volatile Catalog _catalog = Catalog.Empty;
     private int _isDisposed;
 
@@ -18,6 +19,7 @@ public sealed partial class Bucket : IDisposable
         options.Validate();
         var files = options.Files ?? Platform.Files;
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
+        _expiry = new ExpiryTimer(this, options);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
         (_options, Types) = (options, new TypedDocuments(options.Json, options.NativeValues));
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
@@ -32,10 +34,29 @@ public sealed partial class Bucket : IDisposable
             using var snapshot = _pager.OpenSnapshot();
             var (sequence, counters, indexes) = CatalogOf(snapshot);
             return new BucketStatus(
-                counters.Documents, [.. indexes.Select(index => new BucketIndex(index.Name, index.IsUnique, index.IsSparse))],
+                counters.Documents, [.. indexes.Select(index => index.Describe())],
                 sequence, counters.TrimmedChange + 1, counters.LastChange,
                 ChangeLog.CursorOf(snapshot, counters, counters.LastChange), snapshot.PageCount,
                 snapshot.PageCount == 0 ? 0 : new MetaPage(snapshot.Read(0)).FreeCount, _pager.WalBytes, snapshot.State.IsReplica);
+        }
+    }
+
+    /// <summary>Why the last attempt to delete expired documents failed, or null. It is repeated every second.</summary>
+    public Exception? ExpiryFailure => _expiry.Failure;
+
+    internal bool HasExpiry => ReadCatalog().HasExpiry;
+
+    internal bool HasExpired
+    {
+        get
+        {
+            using var snapshot = _pager.OpenSnapshot();
+            var catalog = CatalogOf(snapshot);
+            return catalog.ExpiredAt(_options.Time.GetUtcNow()).Any(query =>
+            {
+                using var expired = new QueryCursor(snapshot, catalog, new CompiledQuery(query));
+                return expired.MoveNext();
+            });
         }
     }
 
@@ -92,6 +113,7 @@ public sealed partial class Bucket : IDisposable
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
+        _expiry.Dispose();
         using (_pager)
         using (var sender = _sender)
         {
@@ -102,9 +124,15 @@ public sealed partial class Bucket : IDisposable
 
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
 
+    private Catalog ReadCatalog()
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        return CatalogOf(snapshot);
+    }
+
     /// <summary>Page 0 changes with every commit, so indexes that arrive by replication are picked up here.</summary>
     private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);
 
     private Catalog CatalogOf(IPageReader pages, CommitId commit) =>
-        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = Catalog.Read(pages);
+        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = _expiry.Notice(Catalog.Read(pages));
 }

@@ -31,6 +31,9 @@ public sealed record BucketQuery
     /// <summary>Return all fields but these.</summary>
     public IReadOnlyList<string>? Omit { get; init; }
 
+    /// <summary>The index to use, such as "city,-age", or "$natural" for none. It never changes which documents match.</summary>
+    public string? Hint { get; init; }
+
     /// <summary>Takes the place of the filter's id if no document has that.</summary>
     internal BsonValue? OtherId { get; private init; }
 

@@ -39,8 +39,8 @@ public sealed class BucketTransaction : IDisposable
     internal bool ReplaceLoaded<T>(BsonValue id, T document, bool upsert, BsonValue? loadedId) => Write(writer =>
     {
         var replacement = new BsonDocument(_bucket.Types.ToDocument(document).Elements);
-        if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => name is "$set" or "$unset" or "$inc"))
-            throw BucketException.Invalid("a replacement is a whole document; for $set and $unset, use an update");
+        if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => UpdateOperator.Names.Contains(name)))
+            throw BucketException.Invalid("a replacement is a whole document; for operators such as $set, use an update");
         if (loadedId is not null)
         {
             if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
@@ -58,9 +58,42 @@ public sealed class BucketTransaction : IDisposable
         return existed;
     });
 
-    /// <summary>Applies $set and $unset to every match. Returns the number of matches.</summary>
+    /// <summary>Applies the update to every match. Returns the number of matches.</summary>
     public long Update<T>(BucketQuery query, T update) =>
         Write(writer => Transform(writer, query, new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now).Apply));
+
+    /// <summary>Updates every match. Without one, it inserts the fields that the filter fixes to a value, and updates those.</summary>
+    public UpsertResult Upsert<T>(BucketQuery query, T update) => Write(writer =>
+    {
+        var change = new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now);
+        long matched = Transform(writer, ForUpsert(query), change.Apply);
+        return new UpsertResult(matched, matched > 0 ? null : writer.Insert(RawBson.Encode(UpsertDocument.Of(query.Filter, change))));
+    });
+
+    /// <summary>Updates the first match in the query's order. Returns it as it was, or the default if there was none.</summary>
+    /// <param name="returnNew">Return the document as it is after the update.</param>
+    /// <param name="upsert">Without a match, insert a document as <see cref="Upsert"/> does.</param>
+    public T? FindAndUpdate<T>(BucketQuery query, object update, bool returnNew = false, bool upsert = false) => Write(writer =>
+    {
+        var change = new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now);
+        var first = First(upsert ? ForUpsert(query) : query);
+        byte[]? before = null, after = null;
+        writer.Rewrite(first, bson => after = DocumentWriter.KeepId(before = bson, RawBson.Encode(change.Apply(RawBson.Decode(bson)))));
+        if (before is null && upsert) writer.Insert(after = RawBson.Encode(UpsertDocument.Of(query.Filter, change)));
+        return Decode<T>(first, returnNew ? after : before);
+    });
+
+    /// <summary>Deletes the first match in the query's order. Returns it, or the default if there was none.</summary>
+    public T? FindAndDelete<T>(BucketQuery query) => Write(writer =>
+    {
+        var (first, found) = (First(query), default(T));
+        writer.Rewrite(first, bson =>
+        {
+            found = Decode<T>(first, bson);
+            return null;
+        });
+        return found;
+    });
 
     /// <summary>Replaces every match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
     public long Transform(BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
@@ -74,6 +107,17 @@ public sealed class BucketTransaction : IDisposable
     /// <param name="sparse">Leave out documents that have none of the fields.</param>
     public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
         Write(writer => writer.EnsureIndex(fields, unique, sparse));
+
+    /// <summary>Lets documents expire after the date in a field, which it indexes if needed. Returns whether that is a change.</summary>
+    /// <param name="after">Whole seconds, from zero. Null ends the expiry and keeps the index.</param>
+    public bool SetExpiry(string field, TimeSpan? after) => Write(writer =>
+        after < TimeSpan.Zero || after?.Ticks % TimeSpan.TicksPerSecond > 0
+            ? throw BucketException.Invalid($"expiry needs whole seconds, at least 0, not {after}")
+            : writer.SetExpiry(field, after?.Ticks / TimeSpan.TicksPerSecond));
+
+    /// <summary>Deletes expired documents now, without waiting for the timer. Returns their number.</summary>
+    public long DeleteExpired(long limit = long.MaxValue) => Write(writer => writer.Catalog.ExpiredAt(writer.Now)
+        .Aggregate(0L, (deleted, query) => deleted + writer.Rewrite(new(query with { Limit = limit - deleted }), _ => null)));
 
     /// <summary>Returns whether the index existed.</summary>
     public bool DropIndex(string fields) => Write(writer => writer.DropIndex(fields));
@@ -129,8 +173,18 @@ public sealed class BucketTransaction : IDisposable
 
     private static CompiledQuery Required(BucketQuery query) => new(query ?? throw new ArgumentNullException(nameof(query)));
 
+    private static CompiledQuery First(BucketQuery query) =>
+        Required(query is { Limit: null or > 1 } ? query with { Limit = 1 } : query);
+
+    private static BucketQuery ForUpsert(BucketQuery query) => query is { Offset: > 0 } or { Limit: 0 }
+        ? throw BucketException.Invalid("an upsert with an offset or a limit of 0 would insert a document that exists")
+        : query;
+
     private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
+
+    private T? Decode<T>(CompiledQuery query, byte[]? bson) =>
+        bson is null ? default : _bucket.Types.Decode<T>(query.Projection?.Apply(bson) ?? bson);
 
     private T Write<T>(Func<DocumentWriter, T> write)
     {

@@ -24,7 +24,7 @@ internal static class NaiveQueries
         return (field[0] == '-' ? values.Max(Order) : values.Min(Order)) ?? BsonNull.Value;
     }
 
-    private static IEnumerable<BsonValue?> At(BsonValue value, string[] path) => value switch
+    public static IEnumerable<BsonValue?> At(BsonValue value, string[] path) => value switch
     {
         _ when path.Length == 0 => [value],
         BsonDocument document when document.Contains(path[0]) => At(document[path[0]], path[1..]),

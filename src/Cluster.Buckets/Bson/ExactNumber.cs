@@ -16,6 +16,12 @@ internal readonly record struct ExactNumber(BigInteger Coefficient, int Exponent
     public static ExactNumber Of(BsonValue number) =>
         number.IsDecimal128 ? Parse(number.AsDecimal128.ToString()) : number.IsDouble ? Of(number.AsDouble) : new(number.ToInt64(), 0);
 
+    /// <summary>A count or position in any type of number, clamped to ±int.MaxValue. Null if it is not whole.</summary>
+    public static int? Whole(BsonValue value) =>
+        value.IsNumeric && double.TryParse(value.ToString(), CultureInfo.InvariantCulture, out double number) && double.IsInteger(number)
+            ? (int)Math.Clamp(number, -int.MaxValue, int.MaxValue)
+            : null;
+
     /// <summary>A fraction stands for its shortest text, so that 0.1 in a JSON filter equals the decimal 0.1.</summary>
     public static ExactNumber Of(double number) => double.IsInteger(number) && Math.Abs(number) <= WholeDoubleMax
         ? new(new BigInteger(number), 0)

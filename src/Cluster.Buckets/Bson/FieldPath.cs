@@ -12,6 +12,9 @@ internal interface IValueTest
 /// <summary>A dotted path. In an array, a number selects that element and a name selects the field of each element.</summary>
 internal sealed class FieldPath
 {
+    /// <summary>The tested element itself.</summary>
+    public static readonly FieldPath Self = new("");
+
     private readonly byte[] _utf8;
 
     /// <summary>For a stored path or a part of one. Input goes through <see cref="Parse"/>.</summary>
@@ -30,6 +33,8 @@ internal sealed class FieldPath
             throw BucketException.Invalid($"{unsupported} in '{text}' is not supported; name an element by its number");
         return new FieldPath(text);
     }
+
+    public override string ToString() => this == Self ? "an element" : Text;
 
     /// <summary>Whether the test accepts a value at this path. It is asked at least once.</summary>
     public bool Any<T>(RawValue root, T test)

@@ -5,7 +5,7 @@ namespace Cluster.Buckets;
 /// <summary>A field of an index or a sort.</summary>
 internal sealed record OrderedField(FieldPath Path, bool IsDescending)
 {
-    private const int FieldsMax = 16;
+    public const int FieldsMax = 16;
 
     private static readonly byte[] MissingAscending = KeyBuffer.Copy(KeyBuffer.Null, invert: false);
     private static readonly byte[] MissingDescending = KeyBuffer.Copy(KeyBuffer.Null, invert: true);

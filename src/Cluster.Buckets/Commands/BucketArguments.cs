@@ -23,6 +23,10 @@ internal sealed class BucketArguments(BsonDocument values)
     public long? Number(string name) => Optional(name) is not { } value ? null
         : value is BsonInt32 or BsonInt64 && value.ToInt64() >= 0 ? value.ToInt64() : throw Needs(name, "a whole number, at least 0");
 
+    public TimeSpan Seconds(string name) => Number(name) is { } seconds and <= long.MaxValue / TimeSpan.TicksPerSecond
+        ? TimeSpan.FromSeconds(seconds)
+        : throw Needs(name, "a number of seconds, for at most 29,000 years");
+
     public ChangeCursor? Cursor(string name) => Optional(name) is { } value
         ? ChangeCursor.TryParse(value.ToString()!) ?? throw Needs(name, "the cursor or the sequence of a change")
         : null;
@@ -34,6 +38,7 @@ internal sealed class BucketArguments(BsonDocument values)
         Limit = Number("limit"),
         Pick = Fields("pick"),
         Omit = Fields("omit"),
+        Hint = Fields("hint") is { } hint ? string.Join(',', hint) : null,
     };
 
     public void RejectUnknown()

@@ -9,17 +9,19 @@ internal delegate IEnumerable<byte[]> BucketCommand(Bucket bucket, CancellationT
 internal static class BucketCommands
 {
     // Constants, so that a node can list its routes without loading this library.
-    public const string ReadNames = "find count explain changes status verify";
-    public const string WriteNames = "insert replace update delete index drop-index transaction vacuum";
+    public const string ReadNames = "find count distinct explain changes status verify";
+    public const string WriteNames = StepNames + " transaction vacuum";
 
     public static readonly string[] Reads = ReadNames.Split(' '), Writes = WriteNames.Split(' ');
 
     /// <summary>Replies do not depend on the options for the application's types.</summary>
     public static readonly TypedDocuments Replies = new(null, native: false);
 
+    private const string StepNames = "insert replace update delete find-and-modify index drop-index set-expiry delete-expired";
     private const int ChangesMax = 10_000;
 
-    public static bool MayCreate(string name) => name is "insert" or "replace" or "index" or "transaction";
+    public static bool MayCreate(string name, BsonDocument? arguments = null) =>
+        name is "insert" or "replace" or "index" or "set-expiry" or "transaction" || arguments?.GetValue("upsert", false) == true;
 
     public static BucketCommand Parse(string name, BsonDocument values)
     {
@@ -49,6 +51,10 @@ internal static class BucketCommands
                 var query = arguments.Query(needsFilter: false);
                 return Reply((bucket, cancellation) =>
                     name == "count" ? new { count = bucket.Count(query, cancellation) } : bucket.Explain(query, cancellation));
+            case "distinct":
+                var (field, among) = (arguments.Text("field"), arguments.Query(needsFilter: false));
+                return Reply((bucket, cancellation) =>
+                    new BsonDocument("values", new BsonArray(bucket.Distinct(field, among, cancellation))));
             case "changes":
                 var after = arguments.Cursor("after");
                 int limit = (int)Math.Clamp(arguments.Number("limit") ?? 1000, 1, ChangesMax);
@@ -70,7 +76,7 @@ internal static class BucketCommands
     {
         if (name == "transaction")
         {
-            var steps = arguments.Documents("commands").ConvertAll(ParseStep);
+            var steps = arguments.Documents("commands").Select(ParseStep).ToList();
             return open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open))));
         }
 
@@ -78,17 +84,34 @@ internal static class BucketCommands
         return open =>
         {
             // An index on a mistyped name would otherwise look like a success.
-            bool isNew = name == "index" && open.Pages.PageCount == 0;
+            bool isNew = name is "index" or "set-expiry" && open.Pages.PageCount == 0;
             return write(open).Add("newBucket", true, isNew && open.Pages.PageCount > 0);
         };
     }
 
-    private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step)
+    private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step, int position)
     {
-        var arguments = new BucketArguments(step);
-        var write = ParseWrite(arguments.Text("command"), arguments);
-        arguments.RejectUnknown();
-        return write;
+        var write = Named(() =>
+        {
+            var arguments = new BucketArguments(step);
+            var parsed = ParseWrite(arguments.Text("command"), arguments);
+            arguments.RejectUnknown();
+            return parsed;
+        });
+        return transaction => Named(() => write(transaction));
+
+        T Named<T>(Func<T> work)
+        {
+            try
+            {
+                return work();
+            }
+            catch (BucketException e) when (e.IsFinal)
+            {
+                string message = $"command {position + 1} ({step.GetValue("command", "unnamed")}): {e.Message}";
+                throw new BucketException(e.Error, message, e) { CommandIndex = position, DocumentIndex = e.DocumentIndex };
+            }
+        }
     }
 
     private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BucketArguments arguments)
@@ -106,7 +129,21 @@ internal static class BucketCommands
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
                 if (name == "delete") return transaction => new("deleted", Expect(transaction.Delete(query), expected));
                 var update = arguments.Document("update");
-                return transaction => new("matched", Expect(transaction.Update(query, update), expected));
+                if (!arguments.Flag("upsert")) return transaction => new("matched", Expect(transaction.Update(query, update), expected));
+                return transaction =>
+                {
+                    var (matched, inserted) = transaction.Upsert(query, update);
+                    return new() { { "matched", Expect(matched, expected) }, { "insertedId", inserted, inserted is not null } };
+                };
+            case "find-and-modify":
+                var modify = ParseModify(arguments);
+                return transaction => new("document", (BsonValue?)modify(transaction) ?? BsonNull.Value);
+            case "set-expiry":
+                var (field, after) = (arguments.Text("field"), arguments.Flag("off") ? (TimeSpan?)null : arguments.Seconds("seconds"));
+                return transaction => new("changed", transaction.SetExpiry(field, after));
+            case "delete-expired":
+                long limit = arguments.Number("limit") ?? long.MaxValue;
+                return transaction => new("deleted", transaction.DeleteExpired(limit));
             case "index":
                 var (fields, unique, sparse) = (arguments.Text("fields"), arguments.Flag("unique"), arguments.Flag("sparse"));
                 return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse));
@@ -114,8 +151,16 @@ internal static class BucketCommands
                 string index = arguments.Text("fields");
                 return transaction => new("existed", transaction.DropIndex(index));
             default:
-                throw BucketException.Invalid($"a transaction takes insert, replace, update, delete, index and drop-index, not {name}");
+                throw BucketException.Invalid($"a transaction takes {StepNames.Replace(" ", ", ")}, not {name}");
         }
+    }
+
+    private static Func<BucketTransaction, BsonDocument?> ParseModify(BucketArguments arguments)
+    {
+        var query = arguments.Query(needsFilter: true);
+        if (arguments.Flag("remove")) return transaction => transaction.FindAndDelete<BsonDocument>(query);
+        var (update, returnNew, upsert) = (arguments.Document("update"), arguments.Flag("new"), arguments.Flag("upsert"));
+        return transaction => transaction.FindAndUpdate<BsonDocument>(query, update, returnNew, upsert);
     }
 
     private static long Expect(long matches, long? expected) => matches == (expected ?? matches)

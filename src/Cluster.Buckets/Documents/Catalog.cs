@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Storage.Buckets;
@@ -32,6 +33,14 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>Precedes the fields. Earlier releases would ignore a flag and write wrong keys, but they refuse this name.</summary>
     private const string SecondVersionMark = "$v2:";
 
+    /// <summary>Precedes that, with the seconds and a colon. Earlier releases, which would keep the documents, refuse it too.</summary>
+    private const string ExpiryMark = "$ttl";
+
+    public bool HasExpiry => Array.Exists(Indexes, index => index.ExpirySeconds is not null);
+
+    public IEnumerable<BucketQuery> ExpiredAt(DateTimeOffset now) =>
+        from index in Indexes where index.ExpirySeconds is not null select index.ExpiredAt(now);
+
     public static Catalog Read(IPageReader pages)
     {
         if (pages.PageCount == 0) return Empty;
@@ -42,10 +51,15 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         {
             int end = DefinitionHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(rest[5..]);
             string name = Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]);
+            long? expiry = null;
+            if (name.Split(':', 3) is [ExpiryMark, var digits, var fields]
+                && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds))
+                (expiry, name) = (seconds, fields);
             var version = name.StartsWith(SecondVersionMark, StringComparison.Ordinal) ? KeyVersion.Second : KeyVersion.First;
             if (version == KeyVersion.Second) name = name[SecondVersionMark.Length..];
             if (name.StartsWith('$')) throw BucketException.Corrupt($"the index {name} has a version that this build does not read");
-            indexes.Add(new StoredIndex(OrderedField.ReadList(name), (IndexTraits)rest[4], root, version));
+            var traits = StoredIndex.Complete((IndexTraits)rest[4], version);
+            indexes.Add(new StoredIndex(OrderedField.ReadList(name), traits, root, version) { ExpirySeconds = expiry });
             rest = rest[end..];
         }
 
@@ -60,6 +74,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         foreach (var index in Indexes)
         {
             string name = index.Version == KeyVersion.Second ? SecondVersionMark + index.Name : index.Name;
+            if (index.ExpirySeconds is { } seconds) name = $"{ExpiryMark}:{seconds}:{name}";
             if (rest.Length < DefinitionHeaderSize || !Encoding.UTF8.TryGetBytes(name, rest[DefinitionHeaderSize..], out int length))
                 throw BucketException.Invalid($"the index definitions exceed {meta.Catalog.Length - CatalogCounters.Size} bytes");
             BinaryPrimitives.WriteInt32LittleEndian(rest, index.Root);

@@ -64,29 +64,40 @@ internal sealed class DocumentWriter
     public bool EnsureIndex(string fields, bool unique, bool sparse)
     {
         var traits = (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0);
-        var index = new StoredIndex(FieldsOf(fields), traits, 0, _newIndexes);
-        if (_indexes.Find(other => other.Name == index.Name) is { } existing)
+        if (StoredIndex.Find(_indexes, fields) is { } existing)
         {
-            if (index.Name == RawBson.IdName || (existing.IsUnique == unique && existing.IsSparse == sparse)) return false;
-            throw BucketException.Invalid($"the index {index.Name} exists with other options; drop it first");
+            if (existing.HasOptions(unique, sparse)) return false;
+            throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
         }
 
         Initialize();
-        _indexes.Add(index with { Root = _trees.Create(PageType.Index) });
+        _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes));
         Catalog.Write(_pages.Meta);
         Fill(_indexes.Count - 1);
         return true;
     }
 
+    public bool SetExpiry(string field, long? seconds)
+    {
+        if (OrderedField.ParseList(field) is not [{ Path.Text: not RawBson.IdName }])
+            throw BucketException.Invalid($"expiry needs one field other than _id, not {field}");
+        var index = StoredIndex.Find(_indexes, field);
+        if (index?.ExpirySeconds == seconds) return false;
+        if (seconds is not null && _newIndexes == KeyVersion.First)
+            throw BucketException.Invalid("expiry needs feature level 7; upgrade all nodes and run `cluster level raise`");
+        if (index is null) EnsureIndex(field, unique: false, sparse: false);
+        int position = index is null ? _indexes.Count - 1 : _indexes.IndexOf(index);
+        _indexes[position] = _indexes[position] with { ExpirySeconds = seconds };
+        Catalog.Write(_pages.Meta);
+        return true;
+    }
+
     public bool DropIndex(string fields)
     {
-        string name = string.Join<OrderedField>(',', FieldsOf(fields));
-        int position = _indexes.FindIndex(index => index.Name == name);
-        if (position == 0) throw BucketException.Invalid("the index of _id cannot be dropped");
-        if (position < 0) return false;
-        _trees.Drop(_indexes[position].Root);
-        _indexes.RemoveAt(position);
-        return true;
+        if (StoredIndex.Find(_indexes, fields) is not { } index) return false;
+        if (index.Name == RawBson.IdName) throw BucketException.Invalid("the index of _id cannot be dropped");
+        _trees.Drop(index.Root);
+        return _indexes.Remove(index);
     }
 
     /// <summary>Rewrites all trees without free space, and indexes in the newest version. Must be the first change.</summary>
@@ -107,7 +118,10 @@ internal sealed class DocumentWriter
     private bool TryUpgrade(int position)
     {
         var options = _indexes[position].Traits & (IndexTraits.Unique | IndexTraits.Sparse);
-        _indexes[position] = new StoredIndex(_indexes[position].Fields, options, _trees.Create(PageType.Index), _newIndexes);
+        _indexes[position] = new StoredIndex(_indexes[position].Fields, options, _trees.Create(PageType.Index), _newIndexes)
+        {
+            ExpirySeconds = _indexes[position].ExpirySeconds,
+        };
         try
         {
             Catalog.Write(_pages.Meta);
@@ -127,9 +141,7 @@ internal sealed class DocumentWriter
             foreach (var (key, record) in ReadSortedRun(position, ref next)) AddEntry(_indexes[position], key, record);
     }
 
-    private OrderedField[] FieldsOf(string text) => _indexes.Find(index => index.Name == text)?.Fields ?? OrderedField.ParseList(text);
-
-    private static byte[] KeepId(byte[] before, byte[] after)
+    public static byte[] KeepId(byte[] before, byte[] after)
     {
         RawBson.Validate(after);
         RawValue oldId = RawBson.IdOf(before), newId = RawBson.IdOf(after);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Cluster.Storage.Buckets;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -18,6 +19,12 @@ internal enum IndexTraits : byte
 
     /// <summary>Fields have shared an array of several elements, so not every combination of their values has a key.</summary>
     SharedArrays = 16,
+
+    /// <summary>The fields in which the keys of one document have differed. Only the second version keeps track.</summary>
+    ArraysInFirst = 32,
+    ArraysInSecond = 64,
+    ArraysInLater = 128,
+    ArraysInAll = ArraysInFirst | ArraysInSecond | ArraysInLater,
 }
 
 /// <summary>A unique index maps a key to a record number. Any other appends the number to the key and has no values.</summary>
@@ -29,6 +36,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     private KeyRows? _rows;
 
     public string Name { get; } = string.Join<OrderedField>(',', Fields);
+
+    /// <summary>A document expires this long after the earliest date in the only field.</summary>
+    public long? ExpirySeconds { get; init; }
 
     public bool IsUnique => Traits.HasFlag(IndexTraits.Unique);
 
@@ -43,12 +53,34 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         ? "; this index of an earlier release mixes the elements of an array, until a vacuum rebuilds it"
         : "";
 
+    /// <summary>The stored name comes first, because an earlier release accepted names that are now refused.</summary>
+    public static StoredIndex? Find(IReadOnlyList<StoredIndex> indexes, string fields) =>
+        indexes.FirstOrDefault(index => index.Name == fields)
+        ?? indexes.FirstOrDefault(index => index.Name == string.Join<OrderedField>(',', OrderedField.ParseList(fields)));
+
+    /// <summary>Arrays in unknown fields count for all of them.</summary>
+    public static IndexTraits Complete(IndexTraits traits, KeyVersion version) =>
+        version == KeyVersion.First || !traits.HasFlag(IndexTraits.Arrays) ? traits & ~IndexTraits.ArraysInAll
+        : (traits & IndexTraits.ArraysInAll) == 0 ? traits | IndexTraits.ArraysInAll : traits;
+
     /// <summary>Keeps the distinct keys of values that are not missing.</summary>
     public static void ShortenPresent(List<byte[]> keys)
     {
         keys.RemoveAll(OrderedField.IsMissing);
         for (int i = 0; i < keys.Count; i++) keys[i] = Shorten(keys[i]);
         KeyOrder.SortDistinct(keys);
+    }
+
+    public bool HasArraysIn(int column) => Version == KeyVersion.First ? HasArrays : Traits.HasFlag(ArraysIn(column));
+
+    public bool HasOptions(bool unique, bool sparse) => Name == RawBson.IdName || (IsUnique == unique && IsSparse == sparse);
+
+    public BucketIndex Describe() => new(Name, IsUnique, IsSparse) { ExpireAfterSeconds = ExpirySeconds };
+
+    public BucketQuery ExpiredAt(DateTimeOffset now)
+    {
+        var latest = new BsonDateTime(now.ToUnixTimeMilliseconds() - ExpirySeconds!.Value * TimeSpan.MillisecondsPerSecond);
+        return new(new BsonDocument(Fields[0].Path.Text, new BsonDocument("$lte", latest))) { Hint = Name };
     }
 
     public long RecordAt(TreeCursor entry) => NumberKey.Read(IsUnique ? entry.Value : entry.Key);
@@ -70,8 +102,10 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         }
 
         KeyOrder.SortDistinct(keys);
-        return traits;
+        return Complete(traits, Version);
     }
+
+    private static IndexTraits ArraysIn(int column) => (IndexTraits)((int)IndexTraits.ArraysInFirst << Math.Min(column, 2));
 
     private static byte[] Shorten(byte[] key) => key.Length <= KeySizeMax ? key : [.. key.AsSpan(0, KeySizeMax), .. SHA256.HashData(key)];
 
@@ -87,6 +121,8 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         var rows = (_rows ??= new KeyRows(this, Fields.Index())).Of(document, ref traits);
         foreach (var row in rows)
         {
+            for (int column = 0; row != rows[0] && column < row.Length; column++)
+                if (!row[column].AsSpan().SequenceEqual(rows[0][column])) traits |= ArraysIn(column);
             if (IsSparse && Array.TrueForAll(row, key => OrderedField.IsMissing(key!))) continue;
             byte[] joined = [.. row[0]!, .. row[1]!];
             foreach (byte[]? next in row.AsSpan(2)) joined = [.. Shorten(joined), .. next!];

@@ -7,7 +7,7 @@ internal sealed class CompiledQuery(BucketQuery? query)
 {
     private readonly BucketQuery? _query = query;
 
-    public AndFilter Filter { get; } = FilterParser.Parse(query?.Filter);
+    public AndFilter Filter { get; } = new FilterParser().Parse(query?.Filter);
 
     public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
 
@@ -16,6 +16,8 @@ internal sealed class CompiledQuery(BucketQuery? query)
     public long Limit { get; } = NotNegative(query?.Limit ?? long.MaxValue, "limit");
 
     public Projection? Projection { get; } = Projection.Of(query?.Pick, query?.Omit);
+
+    public string? Hint => _query?.Hint;
 
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;

@@ -3,32 +3,40 @@ using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
-/// <summary>A compiled update. Every expression sees the document as it was before the update.</summary>
+/// <summary>A compiled update. Every step sees the document as it was before the update.</summary>
 internal sealed class DocumentUpdate
 {
-    private readonly List<(FieldPath Path, Func<BsonDocument, BsonValue> Value)> _sets = [];
-    private readonly List<FieldPath> _unsets = [];
+    /// <summary>MongoDB's order of steps: positions by number, other names by their bytes. A path is followed by those below it.</summary>
+    private static readonly Comparer<FieldPath> PathOrder = Comparer<FieldPath>.Create((a, b) =>
+        a.Names.Zip(b.Names, CompareNames).FirstOrDefault(order => order != 0, a.Names.Length - b.Names.Length));
+
+    private readonly List<Step> _steps = [];
     private readonly UpdateExpressions _expressions;
 
     public DocumentUpdate(BsonDocument update, DateTimeOffset now)
     {
-        if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected $set or $unset");
+        if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected an operator such as $set");
         _expressions = new UpdateExpressions(now);
-        foreach (var element in update)
+        var filters = new FilterParser();
+        foreach (var element in update.Where(element => element.Name != "$unset"))
         {
-            if (element.Name == "$unset")
+            var (name, fields) = element.Name is ['$', ..] ? (element.Name, element.Value) : ("$set", new BsonDocument(element));
+            if (!UpdateOperator.Names.Contains(name))
+                throw BucketException.Invalid($"unknown update operator {name}; expected {string.Join(", ", UpdateOperator.Names)}");
+            foreach (var field in JsonInput.AsDocument(fields, name))
             {
-                _unsets.AddRange(NamesOf(element.Value).Select(FieldPath.Parse));
-                continue;
+                var path = FieldPath.Parse(field.Name);
+                _steps.Add(new(name, path,
+                    name == "$set" ? _expressions.Compile(field.Value, 1) : new UpdateOperator(name, path, filters).Compile(field.Value)));
             }
-
-            if (element.Name is ['$', ..] and not "$set")
-                throw BucketException.Invalid($"unknown update operator {element.Name}; expected $set, $unset or a field");
-            foreach (var set in element.Name == "$set" ? JsonInput.AsDocument(element.Value, "$set") : new BsonDocument(element))
-                _sets.Add((FieldPath.Parse(set.Name), _expressions.Compile(set.Value, 1)));
         }
 
-        CheckConflicts();
+        if (update.TryGetValue("$unset", out var unset))
+            _steps.AddRange(NamesOf(unset).Select(name => new Step("$unset", FieldPath.Parse(name), _ => null)));
+
+        // What release 0.2.0 accepted keeps its order of steps, which becomes the order of new fields.
+        if (_steps.TrueForAll(step => step.Operator is "$set" or "$unset")) CheckNothingIsUndone();
+        else _steps = SortDisjoint(_steps, step => step.Path, "the update changes");
     }
 
     public static BsonValue? Child(BsonValue? parent, string name) => parent switch
@@ -38,19 +46,36 @@ internal sealed class DocumentUpdate
         _ => null,
     };
 
-    public BsonDocument Apply(BsonDocument document)
+    public static int? PositionOf(string name) =>
+        int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out int position) ? position : null;
+
+    /// <summary>Refuses paths of which one contains another.</summary>
+    public static List<T> SortDisjoint<T>(IEnumerable<T> items, Func<T, FieldPath> pathOf, string what)
+    {
+        var sorted = items.OrderBy(pathOf, PathOrder).ToList();
+        foreach (var (a, b) in sorted.Select(pathOf).Zip(sorted.Skip(1).Select(pathOf)))
+            if (a.Names.Zip(b.Names, CompareNames).All(order => order == 0)) throw BucketException.Invalid($"{what} both {a} and {b}");
+        return sorted;
+    }
+
+    /// <summary>Creates missing parents.</summary>
+    public static void Set(BsonValue parent, FieldPath path, BsonValue value)
+    {
+        foreach (string name in path.Names[..^1]) parent = Child(parent, name) ?? Set(parent, name, new BsonDocument(), path);
+        Set(parent, path.Names[^1], value, path);
+    }
+
+    public BsonDocument Apply(BsonDocument document) => Apply(document, isNew: false);
+
+    public BsonDocument Apply(BsonDocument document, bool isNew)
     {
         _expressions.BeginDocument();
-        var values = _sets.ConvertAll(set => set.Value(document));
-        foreach (var ((path, _), value) in _sets.Zip(values))
+        Pattern.BeginDocument();
+        var values = _steps.ConvertAll(step => isNew || step.Operator != "$setOnInsert" ? step.Value(document) : null);
+        foreach (var ((name, path, _), value) in _steps.Zip(values))
         {
-            BsonValue parent = document;
-            foreach (string name in path.Names[..^1]) parent = Child(parent, name) ?? Set(parent, name, new BsonDocument(), path);
-            Set(parent, path.Names[^1], value, path);
-        }
-
-        foreach (var path in _unsets)
-        {
+            if (value is not null) Set(document, path, value);
+            if (name != "$unset") continue;
             var parent = path.Names[..^1].Aggregate((BsonValue?)document, Child);
             if (parent is BsonDocument fields) fields.Remove(path.Names[^1]);
             else if (Child(parent, path.Names[^1]) is not null) Set(parent!, path.Names[^1], BsonNull.Value, path);
@@ -59,13 +84,20 @@ internal sealed class DocumentUpdate
         return document;
     }
 
-    /// <summary>Refuses a step that would undo a value which an earlier one has set.</summary>
-    private void CheckConflicts()
+    private static int CompareNames(string a, string b) => (PositionOf(a), PositionOf(b)) switch
     {
-        var later = _unsets.Select(path => path.Text).ToHashSet();
-        foreach (var (path, _) in Enumerable.Reverse(_sets))
+        ({ } first, { } second) => first.CompareTo(second),
+        (null, null) => string.CompareOrdinal(a, b),
+        var (first, _) => first is null ? 1 : -1,
+    };
+
+    /// <summary>Refuses a step that would undo a value which an earlier one has set.</summary>
+    private void CheckNothingIsUndone()
+    {
+        var later = new HashSet<string>();
+        foreach (var (name, path, _) in Enumerable.Reverse(_steps))
         {
-            for (int end = path.Text.Length; end > 0; end = path.Text.LastIndexOf('.', end - 1))
+            for (int end = path.Text.Length; name == "$set" && end > 0; end = path.Text.LastIndexOf('.', end - 1))
             {
                 if (later.Contains(path.Text[..end]))
                     throw BucketException.Invalid($"the update sets {path.Text}, and also replaces or removes {path.Text[..end]}");
@@ -85,9 +117,6 @@ internal sealed class DocumentUpdate
         return value;
     }
 
-    private static int? PositionOf(string name) =>
-        int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out int position) ? position : null;
-
     private static IEnumerable<string> NamesOf(BsonValue unset) => unset switch
     {
         BsonString name => [name.Value],
@@ -95,4 +124,7 @@ internal sealed class DocumentUpdate
         BsonArray names when names.All(name => name.IsString) => names.Select(name => name.AsString),
         _ => throw BucketException.Invalid("$unset needs a field, an array of fields or an object"),
     };
+
+    /// <param name="Value">The field's new value in a document; null if there is none to set.</param>
+    private sealed record Step(string Operator, FieldPath Path, Func<BsonDocument, BsonValue?> Value);
 }

@@ -5,17 +5,20 @@ namespace Cluster.Buckets;
 /// <summary>A compiled condition. It reads BSON bytes and allocates nothing.</summary>
 internal abstract class Filter
 {
-    public abstract bool Matches(ReadOnlySpan<byte> document);
+    /// <param name="root">A document, or an element of an array.</param>
+    public abstract bool Matches(RawValue root);
+
+    public bool Matches(BsonDocument document) => Matches(RawValue.Document(RawBson.Encode(document)));
 }
 
 internal sealed class AndFilter(List<Filter> parts) : Filter
 {
     public List<Filter> Parts => parts;
 
-    public override bool Matches(ReadOnlySpan<byte> document)
+    public override bool Matches(RawValue root)
     {
         foreach (var part in parts)
-            if (!part.Matches(document)) return false;
+            if (!part.Matches(root)) return false;
         return true;
     }
 }
@@ -24,24 +27,51 @@ internal sealed class OrFilter(AndFilter[] branches) : Filter
 {
     public AndFilter[] Branches => branches;
 
-    public override bool Matches(ReadOnlySpan<byte> document)
+    public override bool Matches(RawValue root)
     {
         foreach (var branch in branches)
-            if (branch.Matches(document)) return true;
+            if (branch.Matches(root)) return true;
         return false;
     }
 }
 
 internal sealed class NotFilter(Filter inner) : Filter
 {
-    public override bool Matches(ReadOnlySpan<byte> document) => !inner.Matches(document);
+    public override bool Matches(RawValue root) => !inner.Matches(root);
 }
 
 internal sealed class ExistsFilter(FieldPath path) : Filter, IValueTest
 {
-    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(RawValue.Document(document), this);
+    public override bool Matches(RawValue root) => path.Any(root, this);
 
     public bool Accepts(RawValue value) => value.Exists;
+}
+
+internal sealed class SizeFilter(FieldPath path, int size) : Filter, IValueTest
+{
+    public override bool Matches(RawValue root) => path.Any(root, this);
+
+    public bool Accepts(RawValue value)
+    {
+        if (value.Type != BsonType.Array) return false;
+        int count = 0;
+        foreach (var _ in value) count++;
+        return count == size;
+    }
+}
+
+/// <param name="asDocuments">Test only documents, and nested arrays as documents with numbers for names.</param>
+internal sealed class ElementFilter(FieldPath path, Filter test, bool asDocuments) : Filter, IValueTest
+{
+    public override bool Matches(RawValue root) => path.Any(root, this);
+
+    public bool Accepts(RawValue value)
+    {
+        if (value.Type != BsonType.Array) return false;
+        foreach (var element in value)
+            if (asDocuments ? element.IsContainer && test.Matches(RawValue.Document(element.Bytes)) : test.Matches(element)) return true;
+        return false;
+    }
 }
 
 /// <summary>Matches if a value at the path passes the test, or an element of it. A missing field counts as null.</summary>
@@ -51,12 +81,12 @@ internal abstract class ValueFilter(FieldPath path) : Filter, IValueTest
 
     public bool MatchesNull => Test(new RawValue(BsonType.Null, []));
 
-    public override bool Matches(ReadOnlySpan<byte> document) => path.Any(RawValue.Document(document), this);
+    public override bool Matches(RawValue root) => path.Any(root, this);
 
     public bool Accepts(RawValue value)
     {
         if (!value.Exists) return MatchesNull;
-        if (value.Type != BsonType.Array) return Test(value);
+        if (value.Type != BsonType.Array || path == FieldPath.Self) return Test(value);
         foreach (var element in value)
             if (Test(element)) return true;
         return Test(value);
@@ -70,12 +100,23 @@ internal sealed class SuffixFilter(FieldPath path, byte[] suffix) : ValueFilter(
     protected override bool Test(RawValue value) => value.Type == BsonType.String && value.Text.EndsWith(suffix);
 }
 
-/// <param name="intervals">One interval within a type, or any number of ascending points.</param>
+/// <param name="stored">The pattern as a BSON value, which matches too.</param>
+internal sealed class PatternFilter(FieldPath path, Pattern pattern, byte[] stored) : ValueFilter(path)
+{
+    protected override bool Test(RawValue value) => value.Type == BsonType.String
+        ? pattern.IsMatch(value.Text)
+        : value.Type == BsonType.RegularExpression && value.Bytes.SequenceEqual(stored);
+}
+
+/// <param name="intervals">Ascending. The first may be an interval within a type; the others are points.</param>
 internal sealed class IntervalFilter(FieldPath path, params KeyInterval[] intervals) : ValueFilter(path)
 {
     private BsonValue[]? _points;
 
     public bool IsPoints => intervals is [] or [{ IsPoint: true }, ..];
+
+    /// <summary>Lower for a condition that is likely to match less.</summary>
+    public int Breadth => IsPoints ? intervals.Length : int.MaxValue - intervals.Length;
 
     /// <summary>An index has the elements of an array, not the array itself.</summary>
     public bool ComparesArrays { get; } = Array.Exists(intervals, interval => interval.Low[0] == KeyBuffer.ArrayRank);
@@ -83,9 +124,11 @@ internal sealed class IntervalFilter(FieldPath path, params KeyInterval[] interv
     public static IntervalFilter AnyOf(FieldPath path, IEnumerable<BsonValue> values) =>
         new(path, PointsOf(values, KeyVersion.Second)) { _points = [.. values.Select(value => value.DeepClone())] };
 
+    public IntervalFilter At(FieldPath other) => new(other, intervals) { _points = _points };
+
     /// <summary>Intervals that contain the key of every matching value in an index of that version.</summary>
     public KeyInterval[] IntervalsIn(KeyVersion version) =>
-        version == KeyVersion.Second ? intervals : _points is null ? [intervals[0].Widen()] : PointsOf(_points, version);
+        version == KeyVersion.Second ? intervals : _points is null ? [intervals[0].Widen(), .. intervals[1..]] : PointsOf(_points, version);
 
     private static KeyInterval[] PointsOf(IEnumerable<BsonValue> values, KeyVersion version)
     {

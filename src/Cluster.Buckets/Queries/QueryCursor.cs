@@ -9,10 +9,11 @@ internal sealed class QueryCursor : IDisposable
 
     private readonly IPageReader _pages;
     private readonly CompiledQuery _query;
-    private readonly IndexScan[] _scans;
     private readonly TreeCursor? _documents;
     private readonly IEnumerator<long> _matches;
     private readonly CancellationToken _cancellation;
+    private IndexScan[] _scans;
+    private double _examinedMax = double.PositiveInfinity;
     private long _examined;
     private long _position;
 
@@ -25,11 +26,10 @@ internal sealed class QueryCursor : IDisposable
         }
 
         (_pages, _query, _cancellation) = (pages, query, cancellation);
-        _scans = QueryPlanner.Plan(query.Filter, query.Sort, catalog.Indexes);
+        var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
+        _scans = plan.Scans;
         _documents = pages.PageCount == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
-        var matches = _documents is null ? [] : _scans.Length == 0 ? ScanDocuments(_documents) : ScanIndexes();
-        if (_scans is [{ Direction: not 0, Index.Version: KeyVersion.First }]) matches = SortTies(matches);
-        _matches = (SortsInMemory ? Sort(matches) : matches).GetEnumerator();
+        _matches = (_documents is null ? [] : plan.Trial is null ? Scan() : ScanWithTrial(plan)).GetEnumerator();
     }
 
     public long Record => _matches.Current;
@@ -65,6 +65,30 @@ internal sealed class QueryCursor : IDisposable
         _documents?.Dispose();
     }
 
+    private IEnumerable<long> Scan()
+    {
+        var matches = _scans.Length == 0 ? ScanDocuments(_documents!) : ScanIndexes();
+        if (SortsInMemory) return Sort(matches);
+        return _scans is [{ Direction: not 0 } and ({ Index.Version: KeyVersion.First } or { OrderedBytes: not null })]
+            ? SortTies(matches)
+            : matches;
+    }
+
+    /// <summary>Yields nothing of the trial before it has succeeded, so no match comes twice.</summary>
+    private IEnumerable<long> ScanWithTrial(ChosenPlan plan)
+    {
+        (_scans, _examinedMax) = ([plan.Trial!], plan.TrialDocuments);
+        var found = Scan().Take(int.CreateSaturating(_query.Offset + _query.Limit)).ToList();
+        bool hasFailed = _examined >= _examinedMax;
+        if (hasFailed) (_scans, _examinedMax) = (plan.Scans, double.PositiveInfinity);
+        foreach (long record in hasFailed ? Scan() : found)
+        {
+            _cancellation.ThrowIfCancellationRequested();
+            NumberKey.GoTo(_documents!, record);
+            yield return record;
+        }
+    }
+
     private IEnumerable<long> ScanDocuments(TreeCursor documents)
     {
         for (bool more = documents.Seek([]); more; more = documents.Move(1))
@@ -84,6 +108,7 @@ internal sealed class QueryCursor : IDisposable
                 for (bool more = forward ? entries.Seek(start) : entries.SeekBefore(end); more; more = entries.Move(forward ? 1 : -1))
                 {
                     if (forward ? entries.Key.SequenceCompareTo(end) >= 0 : entries.Key.SequenceCompareTo(start) < 0) break;
+                    if (_examined >= _examinedMax) yield break;
                     long record = scan.Index.RecordAt(entries);
                     if (seen?.Add(record) == false) continue;
                     NumberKey.GoTo(_documents!, record);
@@ -93,7 +118,7 @@ internal sealed class QueryCursor : IDisposable
         }
     }
 
-    /// <summary>An index of the first version orders numbers only by their nearest double.</summary>
+    /// <summary>An index orders a long key only by its beginning, and in the first version a number only by its nearest double.</summary>
     private IEnumerable<long> SortTies(IEnumerable<long> matches)
     {
         var keys = new List<byte[]>();
@@ -112,15 +137,18 @@ internal sealed class QueryCursor : IDisposable
         }
     }
 
-    /// <summary>The document's sort key as far as both versions agree; null if they do to its end.</summary>
+    /// <summary>The document's sort key as far as the index orders it; null if it does to its end.</summary>
     private byte[]? RoundedKey(List<byte[]> keys)
     {
         byte[] key = [];
         foreach (var field in _query.Sort)
         {
             field.GetKeys(RawValue.Document(_documents!.Value), keys);
-            int? length = KeyBuffer.SharedLength(field.IsDescending ? (byte)~keys[0][0] : keys[0][0]);
-            key = [.. key, .. keys[0].AsSpan(0, length ?? keys[0].Length)];
+            var (own, scan) = (keys.Min(KeyOrder.Ascending)!, _scans[0]);
+            byte rank = field.IsDescending ? (byte)~own[0] : own[0];
+            int? length = scan.Index.Version == KeyVersion.First ? KeyBuffer.SharedLength(rank) : null;
+            key = [.. key, .. own.AsSpan(0, length ?? own.Length)];
+            if (key.Length > scan.OrderedBytes) return key[..scan.OrderedBytes.Value];
             if (length is not null) return key;
         }
 
@@ -131,7 +159,8 @@ internal sealed class QueryCursor : IDisposable
     {
         _cancellation.ThrowIfCancellationRequested();
         _examined++;
-        return _query.Filter.Parts.Count == 0 || _query.Filter.Matches(_documents!.Value);
+        Pattern.BeginDocument();
+        return _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(_documents!.Value));
     }
 
     private IEnumerable<long> Sort(IEnumerable<long> matches)

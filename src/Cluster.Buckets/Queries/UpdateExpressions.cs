@@ -77,7 +77,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
         return string.Concat(values.OfType<BsonString>().Select(text => text.Value));
     }
 
-    private static BsonValue Add(BsonValue a, BsonValue b, int sign)
+    public static BsonValue Add(BsonValue a, BsonValue b, int sign)
     {
         (a, b) = (a.IsBsonNull ? 0 : a, b.IsBsonNull ? 0 : b);
         try

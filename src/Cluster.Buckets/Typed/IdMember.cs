@@ -11,7 +11,7 @@ namespace Cluster.Buckets;
 /// <summary>The member that identifies an object. One that is not named _id keeps its own field too, for the filters that use it.</summary>
 internal sealed class IdMember(JsonPropertyInfo member)
 {
-    private static readonly BsonValue[] Unset =
+    public static readonly BsonValue[] Unset =
     [
         BsonNull.Value, BsonObjectId.Empty, 0, "", Guid.Empty.ToString(), new BsonBinaryData(Guid.Empty, GuidRepresentation.Standard),
     ];

@@ -53,7 +53,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
 
             Rename(type, member);
             KeepNumbersAsStrings(type, member);
-            if (member.Set is not null || member.AssociatedParameter is not null || IsLeftOut(member)) continue;
+            if (member.Set is not null || member.AssociatedParameter is not null || IsLeftOut(member, options)) continue;
             isDoubtful |= _readable.CanRead(member)
                 ? !MakeSettable(type, member) && hasHiddenState
                 : hasHiddenState || members.Any(own => own is FieldInfo && own.Name.TrimStart('<').Split('>')[0] == NameOf(member));
@@ -71,7 +71,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
         };
     }
 
-    private static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
+    public static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
 
     private static bool IsNamedAfter(FieldInfo field, JsonPropertyInfo member) =>
         field.Name.TrimStart('_').Equals(NameOf(member), StringComparison.OrdinalIgnoreCase);
@@ -140,7 +140,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
         && member is { AttributeProvider: FieldInfo, CustomConverter: null, AssociatedParameter: null };
 
     /// <summary>The serializer applies these options to all but collections. A setter would undo them.</summary>
-    private bool IsLeftOut(JsonPropertyInfo member) =>
+    public static bool IsLeftOut(JsonPropertyInfo member, JsonSerializerOptions options) =>
         (member.AttributeProvider is FieldInfo ? options.IgnoreReadOnlyFields : options.IgnoreReadOnlyProperties)
         && (member.PropertyType == typeof(string) || !member.PropertyType.IsAssignableTo(typeof(IEnumerable)));
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -52,6 +53,10 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native
             document.Remove(RawBson.IdName);
         return document;
     }
+
+    public BsonDocument FilterOf(LambdaExpression filter) => TranslatorOf(filter).Translate(filter.Body);
+
+    public string FieldOf(LambdaExpression member) => FieldPath.Parse(TranslatorOf(member).Locate(member.Body).Path).Text;
 
     public byte[] Encode<T>(T value) => value as byte[] ?? RawBson.Encode(ToDocument(value));
 
@@ -133,6 +138,13 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native
 
     private IdMember? IdOf(Type type) =>
         _ids.GetOrAdd(type, static (type, json) => json.TryGetTypeInfo(type, out var info) ? IdMember.Of(info) : null, Strict);
+
+    private TypedFilter TranslatorOf(LambdaExpression expression)
+    {
+        ArgumentNullException.ThrowIfNull(expression);
+        var document = expression.Parameters[0];
+        return new TypedFilter(document, new StoredMember("", document.Type, Writing), IdOf(document.Type));
+    }
 
     private BsonDocument Serialize(object? value, Type type) =>
         JsonInput.AsDocument(JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(value, type, Writing), exact: true), "a document");

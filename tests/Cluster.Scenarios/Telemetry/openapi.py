@@ -54,6 +54,10 @@ call("insertDocuments", {"documents": [{"a": 3}]})
 call("replaceDocument", {"id": 4, "document": {"a": 4}, "upsert": True})
 call("updateDocuments", {"filter": {"a": 4}, "update": {"a": 5}, "expect": 1})
 call("deleteDocuments", {"filter": {"a": 5}, "limit": 1})
+call("updateDocuments", {"filter": {"a": 6}, "update": {"$inc": {"n": 1}}, "upsert": True, "hint": "a"})
+assert call("findAndModify", {"filter": {"a": 6}, "update": {"$inc": {"n": 1}}, "new": True})["document"]["n"] == 2
+assert call("getDistinctValues", {"field": "n"}) == call("getDistinctValuesByUrl", field="n") == {"values": [2]}
+call("setExpiry", {"field": "at", "seconds": 60})
 call("runTransaction", {"commands": [{"command": "insert", "documents": [{}]}]})
 call("dropIndex", {"fields": "a"})
 call("findDocumentsByUrl", filter='{"a": 1}', sort="-a", pick="a", local="true")

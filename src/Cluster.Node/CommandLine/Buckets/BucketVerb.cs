@@ -23,6 +23,7 @@ internal static class BucketVerb
             Import(), Query("export", "find", "Prints documents as NDJSON."), Query("find", "find", "Prints the matching documents."),
             Query("count", "count", "Counts the matching documents."), Query("explain", "explain", "Runs a query and prints its plan."),
             Change("update", "Changes the matching documents."), Change("delete", "Deletes the matching documents."), Index(),
+            Query("distinct", "distinct", "Prints the different values of a field."), Expiry(),
             Plain("status", "Prints the counts and the indexes."), Plain("verify", "Checks all pages, documents and indexes."),
             Plain("vacuum", "Rewrites the bucket without free space."),
         ];
@@ -51,12 +52,15 @@ internal static class BucketVerb
             new("--sort") { Description = "Fields such as city,-age. A minus sign sorts in descending order." },
             new("--pick") { Description = "Prints only these fields and _id." },
             new("--omit") { Description = "Prints all fields but these." },
+            new("--hint") { Description = "The index to use, or $natural for none." },
         ];
         Option<long?>[] numbers =
             [new("--offset") { Description = "Matches to skip." }, new("--limit") { Description = "The most matches." }];
-        return Verb(name, description, [filter, .. lists, .. numbers], async (parsed, target, _) =>
+        Argument<string>[] fields = name == "distinct" ? [new("FIELD") { Description = "Such as address.city." }] : [];
+        return Verb(name, description, [.. fields, filter, .. lists, .. numbers], async (parsed, target, _) =>
         {
             var arguments = new BsonDocument("filter", Json(parsed, filter));
+            foreach (var field in fields) arguments["field"] = parsed.GetValue(field);
             foreach (var option in lists) arguments[option.Name[2..]] = BsonValue.Create(parsed.GetValue(option));
             foreach (var option in numbers) arguments[option.Name[2..]] = BsonValue.Create(parsed.GetValue(option));
             var console = parsed.InvocationConfiguration;
@@ -72,9 +76,11 @@ internal static class BucketVerb
 
     private static Command Change(string name, string description)
     {
-        Argument<string>[] parts = name == "delete" ? [Filter()] : [Filter(), new("UPDATE") { Description = "JSON with $set or $unset." }];
-        return Verb(name, description, parts, (parsed, target, _) => target.RunAsync(
-            name, new BsonDocument(parts.Select(part => new BsonElement(part.Name.ToLowerInvariant(), Json(parsed, part)))),
+        Argument<string>[] parts = name == "delete" ? [Filter()] : [Filter(), new("UPDATE") { Description = "JSON with $set, $inc etc." }];
+        var upsert = new Option<bool>("--upsert") { Description = "Inserts a document if none matches." };
+        return Verb(name, description, name == "delete" ? [.. parts] : [.. parts, upsert], (parsed, target, _) => target.RunAsync(
+            name, new BsonDocument(parts.Select(part => new BsonElement(part.Name.ToLowerInvariant(), Json(parsed, part))))
+                .Add("upsert", true, parsed.GetValue(upsert)),
             parsed.InvocationConfiguration.Output.Write));
     }
 
@@ -92,6 +98,19 @@ internal static class BucketVerb
                 { "unique", true, parsed.GetValue(unique) }, { "sparse", true, parsed.GetValue(sparse) },
             };
             return target.RunAsync(parsed.GetValue(drop) ? "drop-index" : "index", arguments, parsed.InvocationConfiguration.Output.Write);
+        });
+    }
+
+    private static Command Expiry()
+    {
+        var field = new Argument<string>("FIELD") { Description = "A field with a date." };
+        var seconds = new Option<long?>("--seconds") { Description = "The time after that date." };
+        var off = new Option<bool>("--off") { Description = "Ends the expiry and keeps the index." };
+        return Verb("set-expiry", "Lets documents expire. May create the bucket.", [field, seconds, off], (parsed, target, _) =>
+        {
+            var arguments = new BsonDocument { ["field"] = parsed.GetValue(field), ["off"] = parsed.GetValue(off) };
+            if (parsed.GetValue(seconds) is { } after) arguments["seconds"] = after;
+            return target.RunAsync("set-expiry", arguments, parsed.InvocationConfiguration.Output.Write);
         });
     }
 

@@ -8,6 +8,9 @@ namespace Cluster.Node.Http;
 internal static class BucketOperations
 {
     private static readonly ApiField Filter = new("filter", "object", "Which documents. {} matches all.");
+    private static readonly ApiField Update = new("update", "object", "Operators such as $inc, or new values by field.");
+    private static readonly ApiField Upsert = Flag("upsert", "Insert a document if none matches.");
+    private static readonly ApiField OneField = Text("field", "Such as address.city.").Required();
     private static readonly ApiField Expect = Number("expect", "Roll back unless this many documents match.");
     private static readonly ApiField IndexFields = Text("fields", "Such as city,-age.").Required();
 
@@ -15,10 +18,13 @@ internal static class BucketOperations
         [Flag("local", "Read without a quorum. The result may be old."), Flag("exact", "Wrap 64-bit integers in $numberLong.")];
 
     private static readonly ApiField[] Selection =
-        [Text("sort", "Such as city,-age."), Number("offset", "Matches to skip."), Number("limit", "The most matches to take.")];
+    [
+        Text("sort", "Such as city,-age."), Number("offset", "Matches to skip."), Number("limit", "The most matches to take."),
+        Text("hint", "The index to use, or $natural for none."),
+    ];
 
-    private static readonly ApiField[] Query =
-        [Filter, .. Selection, Text("pick", "Only these fields, such as city,age."), Text("omit", "All but these fields."), .. Reading];
+    private static readonly ApiField[] Shape = [Text("pick", "Only these fields, such as city,age."), Text("omit", "All but these.")];
+    private static readonly ApiField[] Query = [Filter, .. Selection, .. Shape, .. Reading];
 
     private static readonly ApiBody Inserted = Result(new ApiField("ids", "array", "The _id of each document."));
     private static readonly ApiBody Existed = Result(Flag("existed", "Whether it was there before."));
@@ -56,6 +62,9 @@ internal static class BucketOperations
     {
         "find" => new("findDocuments", "Stream the matching documents", Lines, Query),
         "count" => new("countDocuments", "Count the matches", Result(Number("count", "How many.")), Query),
+        "distinct" => new(
+            "getDistinctValues", "The different values of a field", Result(new ApiField("values", "array", "In ascending order.")),
+            [OneField, Filter, .. Selection, .. Reading]),
         "explain" => new("explainQuery", "Run a query and return its plan", Of<QueryPlan>(), Query),
         "changes" => new("getBucketChanges", "The changes after a cursor", Lines with { Fields = Change },
         [
@@ -70,13 +79,22 @@ internal static class BucketOperations
             "replaceDocument", "Replace a document", Existed, new ApiField("id", null, "Its _id.").Required(),
             new ApiField("document", "object", "The new one.").Required(), Flag("upsert", "Insert it if it is missing.")),
         "update" => new(
-            "updateDocuments", "Change the matches", Result(Number("matched", "How many documents.")),
-            [Filter.Required(), new ApiField("update", "object", "New values by field.").Required(), Expect, .. Selection]),
+            "updateDocuments", "Change the matches",
+            Of(Number("matched", "How many documents.").Required(), new ApiField("insertedId", null, "The _id that an upsert has added.")),
+            [Filter.Required(), Update.Required(), Upsert, Expect, .. Selection]),
+        "find-and-modify" => new(
+            "findAndModify", "Change or delete the first match, and return it", Result(new ApiField("document", null, "Null if none.")),
+            [Filter.Required(), Update, Upsert, Flag("new", "Return the result."), Flag("remove", "Delete it."), .. Selection, .. Shape]),
         "delete" => new("deleteDocuments", "Delete the matches", Deleted, [Filter.Required(), Expect, .. Selection]),
         "index" => new(
             "createIndex", "Create an index", Of(Flag("created", "It is new.").Required(), Flag("newBucket", "So is the bucket.")),
             IndexFields, Flag("unique", "Refuse equal keys."), Flag("sparse", "Leave out documents without the fields.")),
         "drop-index" => new("dropIndex", "Drop an index", Existed, IndexFields),
+        "set-expiry" => new(
+            "setExpiry", "Let documents expire after a date",
+            Of(Flag("changed", "It was set otherwise.").Required(), Flag("newBucket", "The bucket is new.")),
+            OneField, Number("seconds", "The time after that date."), Flag("off", "End the expiry instead.")),
+        "delete-expired" => new("deleteExpired", "Delete expired documents now", Deleted, Number("limit", "The most to delete.")),
         "transaction" => new(
             "runTransaction", "Run several writes as one", Result(new ApiField("results", "array", "The reply of each.")),
             new ApiField("commands", "array", "Objects with the name of a write in command, and its arguments.").Required()),

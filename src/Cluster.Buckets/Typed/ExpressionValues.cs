@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Linq.Expressions;
+using System.Reflection;
+
+namespace Cluster.Buckets;
+
+/// <summary>Computes the parts of an expression that do not depend on the document, and undoes the compiler's conversions.</summary>
+internal static class ExpressionValues
+{
+    public static bool IsConstant(Expression expression)
+    {
+        var search = new FreeParameters();
+        search.Visit(expression);
+        return search.Found.Count == 0;
+    }
+
+    public static object? Evaluate(Expression expression) => expression switch
+    {
+        ConstantExpression constant => constant.Value,
+        MemberExpression { Member: FieldInfo field, Expression: ConstantExpression closure } => field.GetValue(closure.Value),
+        _ => Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))).Compile()(),
+    };
+
+    /// <summary>Removes the conversions that keep every value, including that of an array to a span.</summary>
+    public static Expression Unwrap(Expression expression) => expression switch
+    {
+        UnaryExpression { NodeType: ExpressionType.Convert or ExpressionType.ConvertChecked } cast
+            when cast.Type.IsByRefLike || Widens(Plain(cast.Operand.Type), Plain(cast.Type)) => Unwrap(cast.Operand),
+        MethodCallExpression { Method.Name: "op_Implicit", Type.IsByRefLike: true, Arguments: [var array] } => Unwrap(array),
+        _ => expression,
+    };
+
+    /// <summary>Gives a value the type of the member that was widened to meet it. False if that type has no such value.</summary>
+    public static bool TryNarrow(ref object? value, Type type)
+    {
+        if (value is null || type.IsInstanceOfType(value)) return true;
+        try
+        {
+            object narrow = Convert.ChangeType(value, Plain(type), CultureInfo.InvariantCulture);
+            if (!value.Equals(Convert.ChangeType(narrow, value.GetType(), CultureInfo.InvariantCulture))) return false;
+            value = type.IsEnum ? Enum.ToObject(type, narrow) : narrow;
+            return true;
+        }
+        catch (Exception e) when (e is OverflowException or InvalidCastException or FormatException)
+        {
+            return false;
+        }
+    }
+
+    private static Type Plain(Type type) =>
+        Nullable.GetUnderlyingType(type) is { } inner ? Plain(inner) : type.IsEnum ? Enum.GetUnderlyingType(type) : type;
+
+    private static bool Widens(Type from, Type to) => to.IsAssignableFrom(from) || (Type.GetTypeCode(from), Type.GetTypeCode(to))
+        is (>= TypeCode.Char and <= TypeCode.UInt16, TypeCode.Int32)
+        or (>= TypeCode.Char and <= TypeCode.UInt32, TypeCode.Int64 or TypeCode.Double)
+        or (>= TypeCode.Char and <= TypeCode.UInt64, TypeCode.Decimal)
+        or (TypeCode.Single, TypeCode.Double);
+
+    private sealed class FreeParameters : ExpressionVisitor
+    {
+        public HashSet<ParameterExpression> Found { get; } = [];
+
+        protected override Expression VisitParameter(ParameterExpression node)
+        {
+            Found.Add(node);
+            return node;
+        }
+
+        protected override Expression VisitLambda<T>(Expression<T> node)
+        {
+            Visit(node.Body);
+            Found.ExceptWith(node.Parameters);
+            return node;
+        }
+    }
+}

@@ -1,0 +1,163 @@
+using System.Collections;
+using System.Linq.Expressions;
+using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
+using static System.Linq.Expressions.ExpressionType;
+using static Cluster.Buckets.ExpressionValues;
+using static Cluster.Buckets.MemberConditions;
+
+namespace Cluster.Buckets;
+
+/// <summary>Translates a C# condition on one parameter into a filter, or refuses it. No part of it runs on loaded objects.</summary>
+internal sealed class TypedFilter(ParameterExpression parameter, StoredMember root, IdMember? id = null)
+{
+    public BsonDocument Translate(Expression test) => test switch
+    {
+        _ when IsConstant(test) => Always((bool)Evaluate(test)!),
+        UnaryExpression { NodeType: Not, Method: null } not => Negate(Translate(not.Operand)),
+        BinaryExpression { NodeType: AndAlso or And or OrElse or Or, Method: null } both => Combine(both, both.NodeType is AndAlso or And),
+        BinaryExpression { NodeType: Equal or NotEqual or LessThan or LessThanOrEqual or GreaterThan or GreaterThanOrEqual } pair =>
+            Compare(pair.Left, pair.NodeType, pair.Right),
+        MemberExpression { Member.Name: "HasValue", Expression: { } owner } when IsNullable(owner) => Negate(IsOneOf(owner, [null])),
+        MethodCallExpression { Method.Name: not "get_Item" } call => TranslateCall(call),
+        _ => IsOneOf(test, [true]),
+    };
+
+    public StoredMember Locate(Expression place)
+    {
+        var member = Unwrap(place) switch
+        {
+            ParameterExpression own => own == parameter ? root : throw Refuse(own, "a condition on an element can use only that element"),
+            MemberExpression { Member.Name: "Value", Expression: { } owner } when IsNullable(owner) => Locate(owner),
+            MemberExpression { Expression: { } owner } access => Locate(owner).Member(access.Member.Name),
+            BinaryExpression { NodeType: ArrayIndex } item => Locate(item.Left).Item(ValueOf(item.Right)),
+            MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var key] } => Locate(owner).Item(ValueOf(key)),
+            _ => null,
+        } ?? throw Refuse(place, "it is not a stored field");
+        return member.Path == id?.Name ? member with { Id = id } : member;
+    }
+
+    private static bool IsNullable(Expression value) => Nullable.GetUnderlyingType(value.Type) is not null;
+
+    private static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == nameof(System) || type == typeof(ObjectId);
+
+    private static BucketException Refuse(Expression part, string reason) => BucketException.Invalid($"cannot translate {part}: {reason}");
+
+    private static object? ValueOf(Expression value) =>
+        IsConstant(value) ? Evaluate(value) : throw Refuse(value, "expected a value that does not depend on the document");
+
+    private static object?[] ValuesOf(Expression list)
+    {
+        if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
+        object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
+        bool isUsual = comparer is null || comparer == StringComparer.Ordinal
+            || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
+        return isUsual ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
+    }
+
+    private static BsonArray Store(StoredMember member, Expression place, object?[] values)
+    {
+        for (int i = 0; i < values.Length; i++)
+        {
+            if (values[i] is double.NaN or float.NaN) throw Refuse(place, "nothing compares with NaN");
+            if (values[i] is not null && member.Kind != JsonTypeInfoKind.None) throw Refuse(place, "compare its members or elements");
+            if (!TryNarrow(ref values[i], member.ValueType)) throw Refuse(place, $"{values[i]} is not a {member.ValueType.Name}");
+        }
+
+        return member.Store(values);
+    }
+
+    /// <summary>As in C#, the right side is not evaluated if the left decides.</summary>
+    private BsonDocument Combine(BinaryExpression both, bool needsBoth)
+    {
+        var left = Translate(both.Left);
+        if (left == Always(!needsBoth)) return left;
+        return left == Always(needsBoth) ? Translate(both.Right) : Join(needsBoth ? "$and" : "$or", left, Translate(both.Right));
+    }
+
+    private BsonDocument IsOneOf(Expression place, object?[] values)
+    {
+        var member = Locate(place);
+        return member.IsAnyOf(Store(member, place, values));
+    }
+
+    private BsonDocument Compare(Expression place, ExpressionType relation, Expression other)
+    {
+        if (relation == NotEqual) return Negate(Compare(place, Equal, other));
+        bool isBelow = relation is LessThan or LessThanOrEqual, isStrict = relation is LessThan or GreaterThan;
+        if (IsConstant(place)) (place, other, isBelow) = (other, place, !isBelow);
+        object? value = ValueOf(other);
+        if (CountedBy(place) is { } list && value is int count and >= 0 and < int.MaxValue)
+        {
+            if (relation == Equal) return list.Has("$size", count);
+            return list.Item(isBelow == isStrict ? count - 1 : count)?.Has("$exists", !isBelow) ?? Always(!isBelow);
+        }
+
+        if (relation == Equal) return IsOneOf(place, [value]);
+        var member = Locate(place);
+        if (value is null) return Always(false);
+        var bound = Store(member, place, [value])[0];
+        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly;
+        if (!isOrdered || member.HasOwnConverter) throw Refuse(place, "its stored form does not have the order of its values");
+        var condition = new BsonDocument((isBelow ? "$lt" : "$gt") + (isStrict ? "" : "e"), bound);
+        return member.Has(condition.Add("$gte", double.NegativeInfinity, isBelow && value is double or float)); // leaves out NaN
+    }
+
+    private StoredMember? CountedBy(Expression count) => Unwrap(count) switch
+    {
+        UnaryExpression { NodeType: ArrayLength } length => Locate(length.Operand),
+        MemberExpression { Member.Name: "Count" or "Length", Expression: { } owner } => Locate(owner),
+        MethodCallExpression { Method.Name: "Count", Arguments: [var owner] } call when IsOfFramework(call.Method.DeclaringType) =>
+            Locate(owner),
+        _ => null,
+    } is { Kind: JsonTypeInfoKind.Enumerable } list ? list : null;
+
+    private BsonDocument TranslateCall(MethodCallExpression call)
+    {
+        Expression[] inputs = call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments];
+        if (call.Method.DeclaringType == typeof(string)) return TranslateText(call, inputs);
+        if (inputs is [_, _, ConstantExpression { Value: null }]) inputs = inputs[..2]; // the default comparer
+        switch (IsOfFramework(call.Method.DeclaringType) ? call.Method.Name : null, inputs)
+        {
+            case ("Equals", [var left, var right]): return Compare(left, Equal, right);
+            case ("Contains", [var values, var place]) when IsConstant(values): return IsOneOf(place, ValuesOf(Unwrap(values)));
+            case ("Contains", [var list, var value]):
+                return Any(list, element => element.IsAnyOf(Store(element, list, [ValueOf(value)])));
+            case ("ContainsKey", [var map, var key]) when Locate(map).Item(ValueOf(key)) is { } entry: return entry.Has("$exists", true);
+            case ("Any", [var list]): return Any(list, _ => []);
+            case ("Any" or "Exists", [var list, LambdaExpression test]): return Any(list, element => Inner(test, element));
+            case ("All" or "TrueForAll", [var list, LambdaExpression test]):
+                return Negate(Any(list, element => Negate(Inner(test, element))));
+            default: throw Refuse(call, "that method has no filter");
+        }
+
+        static BsonDocument Inner(LambdaExpression test, StoredMember element) =>
+            new TypedFilter(test.Parameters[0], element).Translate(test.Body);
+    }
+
+    private BsonDocument Any(Expression place, Func<StoredMember, BsonDocument> test) =>
+        Locate(place) is { Kind: JsonTypeInfoKind.Enumerable } list
+            ? list.Has("$any", test(list.Element()))
+            : throw Refuse(place, "it is not stored as an array");
+
+    private BsonDocument TranslateText(MethodCallExpression call, Expression[] inputs)
+    {
+        string name = call.Method.Name;
+        if (name == "IsNullOrEmpty") return IsOneOf(inputs[0], [null, ""]);
+        if (name is not ("Equals" or "StartsWith" or "EndsWith" or "Contains")) throw Refuse(call, "that method has no filter");
+        bool ignoresCase = (inputs.Length > 2 ? ValueOf(inputs[2]) : StringComparison.Ordinal) switch
+        {
+            StringComparison.Ordinal => false,
+            StringComparison.OrdinalIgnoreCase => true,
+            _ => throw Refuse(call, "strings compare only as Ordinal or OrdinalIgnoreCase"),
+        };
+        var (place, other) = name == "Equals" && IsConstant(inputs[0]) ? (inputs[1], inputs[0]) : (inputs[0], inputs[1]);
+        if (name == "Equals" && !ignoresCase) return Compare(place, Equal, other);
+        var member = Locate(place);
+        if (member.HasOwnConverter) throw Refuse(place, "a converter changes its text");
+        string text = ValueOf(other)?.ToString() ?? throw Refuse(call, "the text is null");
+        if (!ignoresCase && name != "Contains") return member.Has(name == "StartsWith" ? "$startsWith" : "$endsWith", text);
+        var (start, end) = (name is "Equals" or "StartsWith" ? "^" : "", name is "Equals" or "EndsWith" ? @"\z" : "");
+        return member.Has(new BsonDocument { { "$regex", start + PatternParser.Escape(text) + end }, { "$options", "i", ignoresCase } });
+    }
+}

@@ -1,0 +1,98 @@
+using System.Linq.Expressions;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MongoDB.Bson.Serialization.Attributes;
+
+namespace Cluster.Buckets.Tests;
+
+public class TypedFilterTests : BucketTest
+{
+    private static readonly DateTime Noon = new(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_filter_selects_the_objects_for_which_its_expression_holds(bool hasOptions)
+    {
+        var json = new JsonSerializerOptions
+        {
+            PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseUpper, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+        };
+        var bucket = Open(options: hasOptions ? Manual with { NativeValues = true, Json = json } : Manual);
+        var orders = Enumerable.Range(0, 12).Select(Sample).ToList();
+        bucket.InsertMany(orders);
+        bucket.EnsureIndex(bucket.FieldOf<Order>(o => o.Tags));
+        string? none = null;
+        DayOfWeek[] days = [DayOfWeek.Sunday, DayOfWeek.Friday];
+        HashSet<string> names = ["a.c", "$x"];
+        Expression<Func<Order, bool>>[] tests =
+        [
+            o => o.Id == 3, o => o.Id < 3, o => 3 <= o.Id && !o.IsPaid, o => o.IsPaid == false || o.Id != 4L, o => o.Weight < 0.2f,
+            o => o.Weight == 0.1f, o => o.Sum >= 1.10m, o => o.At > Noon.AddDays(3), o => o.Key == orders[2].Key, o => o.Letter == 'b',
+            o => o.Day == DayOfWeek.Friday, o => days.Contains(o.Day), o => o.Kind > DateTimeKind.Utc, o => o.Code == 7,
+            o => o.Rank == null, o => o.Rank.HasValue, o => !(o.Rank < 5), o => o.Rank != null && o.Rank.Value > 4,
+            o => o.Name == "$x", o => o.Name.Contains("a.c"), o => o.Name.StartsWith('a'), o => o.Name.EndsWith("bc"),
+            o => o.Name.Equals("é(", StringComparison.OrdinalIgnoreCase), o => string.IsNullOrEmpty(o.Name), o => names.Contains(o.Name),
+            o => (none == null || o.Name.StartsWith(none)) && o.IsPaid, o => o.Tags.Contains("b"), o => o.Tags.Contains(null),
+            o => o.Tags != null && o.IsPaid, o => o.Tags.Length == 2, o => o.Tags.Length > 1, o => o.Lines.Count <= 1, o => o.Lines.Any(),
+            o => o.Tags.Any(tag => tag == "b" || tag == "z"), o => o.Tags.All(tag => tag == "a"), o => o.Counts["k"] == 2,
+            o => o.Lines.Any(line => line.Id == 1 && line.Amount > 5), o => o.Lines.All(line => line.Amount < 4),
+            o => o.Lines.Count >= 1 && o.Lines[0].Amount == 4, o => o.Counts.ContainsKey("n1"), o => o.Span == TimeSpan.FromDays(2),
+        ];
+        Assert.All(tests, test =>
+        {
+            var expected = orders.Where(test.Compile()).Select(order => order.Id).ToList();
+            Assert.InRange(expected.Count, 1, orders.Count - 1);
+            Assert.Equal(expected, bucket.Find(test).Select(order => order.Id).Order());
+            Assert.Equal(expected.Count, bucket.Count(JsonText.Of(bucket.Where(test).Filter, JsonForm.Exact)));
+        });
+        Assert.Equal("points", bucket.Explain(bucket.Where<Order>(o => o.Tags.Contains("b"))).Kind);
+    }
+
+    [Fact]
+    public void What_has_no_exact_filter_is_refused()
+    {
+        var bucket = Open();
+        var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        Expression<Func<Order, bool>>[] tests =
+        [
+            o => o.Id + 1 == 2, o => o.Id == o.Code, o => (int)o.Sum == 1, o => o.Name.Length == 1, o => o.Name.Trim() == "a",
+            o => o.At.Year == 2026, o => o.Day > DayOfWeek.Monday, o => o.Span > TimeSpan.Zero, o => o.Code > 1, o => o.Hidden == 1,
+            o => o.Lines.Any(line => o.IsPaid), o => names.Contains(o.Name), o => o.Counts["a.b"] == 1, o => o.Weight == 0.1,
+            o => o.Name.StartsWith("ab", StringComparison.CurrentCulture), o => o.Lines.Contains(new Line(1, 1)), o => o.Counts.Count == 1,
+        ];
+        Assert.All(tests, test => Fails(BucketError.InvalidInput, () => bucket.Where(test)));
+    }
+
+    [Fact]
+    public void An_id_finds_its_object_in_every_stored_form_and_an_upsert_by_it_inserts_once()
+    {
+        var bucket = Open();
+        bucket.InsertMany(["""{"_id": 1, "amount": 1}""", """{"id": 2, "amount": 1}"""]);
+        foreach (int id in new[] { 1, 2, 3, 3 }) bucket.Upsert(bucket.Where<Line>(line => line.Id == id), """{"$inc": {"amount": 1}}""");
+        Assert.Equal([new(1, 2), new(2, 2), bucket.Get<Line>(3)!], bucket.Find<Line>(line => line.Amount == 2));
+        string generated = bucket.Insert(new Named(null)).ToString()!;
+        Assert.Equal(3, bucket.Delete(bucket.Where<Named>(named => named.Id != generated)));
+        Assert.Single(bucket.Find<Named>(named => named.Id == generated));
+    }
+
+    private static Order Sample(int i) => new(
+        i, new[] { "abc", "a.c", "$x", "É(", "" }[i % 5], i % 2 == 0, i == 9 ? float.NaN : i / 10f, i * 0.55m, Noon.AddDays(i),
+        new Guid(i, 0, 0, new byte[8]), (char)('a' + i), (DayOfWeek)(i % 7), (DateTimeKind)(i % 3), i, i % 3 == 0 ? null : i,
+        TimeSpan.FromDays(i), new[] { "a", "b", null }[..(i % 4)], [.. Enumerable.Range(0, i % 3).Select(n => new Line(n, i - n))],
+        new() { ["k"] = i, [$"n{i}"] = 0 });
+
+    private sealed record Line(int Id, int Amount);
+
+    private sealed record Named([property: JsonPropertyName("_id")] string? Id);
+
+    private sealed record Order(
+        int Id, [property: JsonPropertyName("title")] string Name, bool IsPaid, float Weight, [property: BsonElement("s")] decimal Sum,
+        DateTime At, Guid Key, char Letter, [property: JsonConverter(typeof(JsonStringEnumConverter))] DayOfWeek Day, DateTimeKind Kind,
+        [property: JsonNumberHandling(JsonNumberHandling.WriteAsString | JsonNumberHandling.AllowReadingFromString)] int Code, int? Rank,
+        TimeSpan Span, string?[] Tags, List<Line> Lines, Dictionary<string, int> Counts)
+    {
+        [JsonIgnore]
+        public int Hidden { get; init; }
+    }
+}

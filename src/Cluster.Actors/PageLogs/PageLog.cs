@@ -61,6 +61,10 @@ public sealed class PageLog : IPageLogReader
     public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
 
+    /// <summary>The notes of consecutive transactions. Null for one that has none, or was trimmed.</summary>
+    internal Task<byte[]?[]> ReadNotesAsync(long first, int count, CancellationToken cancellation) =>
+        Keys.GetAsync([.. Enumerable.Range(0, count).Select(i => PageLogFormat.NoteKey(Name, first + i))], _local).WaitAsync(cancellation);
+
     /// <summary>At most <see cref="EntriesPerRead"/> entries from an index on, without those that were trimmed meanwhile.</summary>
     internal async Task<List<PageLogEntry>> ReadEntriesAsync(int level, long start, long end, CancellationToken cancellation)
     {

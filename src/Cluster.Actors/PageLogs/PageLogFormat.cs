@@ -21,6 +21,8 @@ internal static class PageLogFormat
 
     public static byte[] PartKey(string log, int level, long last, long part) => Key($"{log}/p/{level}/{last}/{part}");
 
+    public static byte[] NoteKey(string log, long last) => Key($"{log}/n/{last}");
+
     public static byte[] Write(PageLogHead head)
     {
         byte[] holder = head.Holder.ToByteArray(bigEndian: true);

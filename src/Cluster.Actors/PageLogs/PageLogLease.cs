@@ -37,9 +37,23 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
             var next = change(_head, changes) with { Revision = _head.Revision + 1 };
             changes.Add(new KeyChange(_key, PageLogFormat.Write(next)));
             _ended = true; // I3
-            for (int attempt = 0; !await TryCommitAsync(next, changes).ConfigureAwait(false); attempt++)
-                await Task.Delay(RetryStep * Math.Min(attempt, RetryStepsMax), lifetime).ConfigureAwait(false);
-            (_head, _problem, _ended) = (next, null, next.Holder == Guid.Empty);
+            await RepeatAsync(next, changes).ConfigureAwait(false);
+            (_head, _ended) = (next, next.Holder == Guid.Empty);
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>Returns when a quorum has shown that the lease still held after this call began. It writes nothing.</summary>
+    public async Task ConfirmAsync()
+    {
+        await _gate.WaitAsync(lifetime).ConfigureAwait(false);
+        try
+        {
+            if (_ended) throw Lost();
+            await RepeatAsync(_head, []).ConfigureAwait(false);
         }
         finally
         {
@@ -48,6 +62,13 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
     }
 
     public void Dispose() => _gate.Dispose();
+
+    private async Task RepeatAsync(PageLogHead next, List<KeyChange> changes)
+    {
+        for (int attempt = 0; !await TryCommitAsync(next, changes).ConfigureAwait(false); attempt++)
+            await Task.Delay(RetryStep * Math.Min(attempt, RetryStepsMax), lifetime).ConfigureAwait(false);
+        _problem = null;
+    }
 
     private async Task<bool> TryCommitAsync(PageLogHead next, List<KeyChange> changes)
     {

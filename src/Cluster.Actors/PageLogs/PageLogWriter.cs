@@ -50,7 +50,11 @@ public sealed class PageLogWriter : IDisposable
     }
 
     /// <summary>Reads the entry's bytes from <paramref name="content"/>, one part per record.</summary>
-    public async Task AppendAsync(PageLogEntry entry, Stream content, CancellationToken cancellation)
+    public Task AppendAsync(PageLogEntry entry, Stream content, CancellationToken cancellation) =>
+        AppendAsync(entry, content, note: null, cancellation);
+
+    /// <param name="note">Only at level 0. It appears and is trimmed with the entry.</param>
+    internal async Task AppendAsync(PageLogEntry entry, Stream content, byte[]? note, CancellationToken cancellation)
     {
         bool continues = entry.Level == 0
             ? entry.First == Head.Position + 1
@@ -62,7 +66,11 @@ public sealed class PageLogWriter : IDisposable
         {
             var bytes = buffer.AsMemory(0, (int)Math.Min(buffer.Length, entry.Bytes - part * PageLogEntry.PartBytes));
             await content.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
-            await _lease.CommitAsync((head, changes) => AddPart(head, entry, part, bytes, changes)).ConfigureAwait(false);
+            await _lease.CommitAsync((head, changes) =>
+            {
+                if (note is not null && part + 1 == entry.Parts) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
+                return AddPart(head, entry, part, bytes, changes);
+            }).ConfigureAwait(false);
         }
     }
 
@@ -94,6 +102,9 @@ public sealed class PageLogWriter : IDisposable
     /// <summary>Raises only the revision, which shows a waiting successor that this writer is at work.</summary>
     public Task TouchAsync() => _lease.CommitAsync((head, _) => head);
 
+    /// <inheritdoc cref="PageLogLease.ConfirmAsync"/>
+    internal Task ConfirmAsync() => _lease.ConfirmAsync();
+
     /// <summary>Ends the lease, so that the next writer need not wait.</summary>
     public Task ReleaseAsync() => _lease.CommitAsync((head, _) => head with { Holder = Guid.Empty });
 
@@ -113,6 +124,7 @@ public sealed class PageLogWriter : IDisposable
     {
         var state = head.Levels[entry.Level];
         changes.Add(new KeyChange(PageLogFormat.EntryKey(_log.Name, entry.Level, state.Start)));
+        if (entry.Level == 0) changes.Add(new KeyChange(PageLogFormat.NoteKey(_log.Name, entry.Last)));
         DropParts(entry.Level, entry.Last, entry.Parts, changes);
         return head.With(entry.Level, state with { Start = state.Start + 1, Bytes = state.Bytes - entry.Bytes });
     }

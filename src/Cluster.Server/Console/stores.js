@@ -46,7 +46,7 @@ export const sqlitePage = refreshed('SQLite databases', async signal => {
    *   problem: string | null }[] }}
    */
   const { databases } = await ask('sqlite', {}, { signal });
-  if (databases.length === 0) return empty('No SQLite databases', 'Name them in the setting `cluster.sqlite.databases`.');
+  if (databases.length === 0) return empty('No SQLite databases', 'Create one with `cluster sqlite create`.');
   return table('SQLite databases', databases, [
     ['Name', row => row.name, 'mono'],
     ['State', row => row.problem ?? badge('no problem', 'good'), 'wrap'],

@@ -124,7 +124,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _memory = NodeMemory.Start(_settings, OwnsProcess, _logs.CreateLogger("memory"));
         _storage = NodeStorage.Open(_settings, _logs);
         var stored = RefuseUnfit(_storage);
-        if (_settings.Sqlite.Databases.Count > 0) _sqlite = Monitored(new ClusterDatabases(_settings));
+        _sqlite = new ClusterDatabases(_settings, databases => Monitored(databases));
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
         _resp = new RespServices(
             _storage.State.NodeId, _settings.NodeName, Release.Version, _settings.Routing, _topology, new RespMetrics())
@@ -395,7 +395,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
-        _sqlite?.Start(_node!, _logs);
+        _sqlite?.Start(_node!, _resp!, _peers, _logs);
         _sharedConfig!.Refresh();
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {

@@ -11,7 +11,6 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Node.Http;
 
 /// <summary>A node's route table. It serves the HTTP port and the requests that arrive over links.</summary>
-/// <param name="sqlite">Null without databases.</param>
 /// <param name="buckets">Building the table does not load their libraries.</param>
 internal sealed class NodeApi(
     RespServices resp, NodeHealth health, PeerClient peers, ClusterDatabases? sqlite = null, Lazy<ClusterBuckets>? buckets = null)
@@ -67,6 +66,12 @@ internal sealed class NodeApi(
             new(Get, "/api/sqlite", Sqlite(request => request.ListAsync()), Right.SignedIn),
             new(Get, "/api/sqlite/{database}", Sqlite(request => request.StatusAsync()), Right.ReadDatabase),
             new(Delete, "/api/sqlite/{database}", Sqlite(request => request.DeleteAsync()), Right.WriteDatabase) { IsAudited = true },
+            new(Put, "/api/sqlite/{database}", Sqlite(request => request.CreateAsync()), Right.WriteDatabase) { IsAudited = true },
+            new(Get, "/api/sqlite/{database}/v2", context => context.ReplyAsync(Status200OK, "Hrana 2\n"), Right.ReadDatabase),
+            new(Get, "/api/sqlite/{database}/v3", context => context.ReplyAsync(Status200OK, "Hrana 3\n"), Right.ReadDatabase),
+            Sql("/api/sqlite/{database}/v2/pipeline", isCursor: false),
+            Sql("/api/sqlite/{database}/v3/pipeline", isCursor: false),
+            Sql("/api/sqlite/{database}/v3/cursor", isCursor: true),
             new(Post, "/api/sqlite/{database}/sync", Sqlite(request => request.SyncAsync()), Right.WriteDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}", Sqlite(request => request.ListFilesAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}/{txid}/{part}", Sqlite(request => request.SendPartAsync()),
@@ -133,7 +138,14 @@ internal sealed class NodeApi(
         : context.FailAsync(Status503ServiceUnavailable, resp.Loading);
 
     private RequestDelegate Sqlite(Func<SqliteEndpoint, Task> handle) =>
-        context => new SqliteEndpoint(resp, sqlite?.All ?? [], context).HandleAsync(handle);
+        context => new SqliteEndpoint(resp, peers, sqlite!, context).HandleAsync(handle);
+
+    /// <summary>The writer checks the right to write for each statement.</summary>
+    private HttpRoute Sql(string pattern, bool isCursor) =>
+        new(Post, pattern, context => new SqlEndpoint(resp, peers, sqlite!, context, isCursor).HandleAsync(), Right.ReadDatabase)
+        {
+            Postpone = (context, cause) => SqlEndpoint.RefuseAsync(context, new(SqlCallException.NotCommitted, cause)),
+        };
 
     private RequestDelegate Bucket(string? command) => context => new BucketEndpoint(resp, health, buckets!, context).HandleAsync(command);
 

@@ -25,6 +25,9 @@ internal sealed class PeerClient(SharedSecrets secrets)
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
+    /// <summary>Keeps its streams open. A request to a silent node then has an unknown outcome, which the caller must resolve.</summary>
+    public HttpClient Lasting => field ??= new(CreateHandler(BusyPatience)) { Timeout = Timeout.InfiniteTimeSpan };
+
     public LinkDirectory Links { get; } = new();
 
     /// <summary>Null until remoting is open, and if it has no TLS.</summary>

@@ -22,7 +22,7 @@ internal sealed class ChangeShipper : IDisposable
     private readonly DatabaseCapture _capture;
 
     /// <summary>A checkpoint captures under SQLite's write lock, which must not be held while a quorum is awaited.</summary>
-    private readonly Queue<(PageLogEntry Entry, Spool Content)> _captured = [];
+    private readonly Queue<(PageLogEntry Entry, Spool Content, Guid[] Calls)> _captured = [];
     private long _truncatesAfter;
 
     /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No application knows it yet.</param>
@@ -49,18 +49,22 @@ internal sealed class ChangeShipper : IDisposable
     /// <summary>Called for every page that is encoded.</summary>
     public required Action OnProgress { get; init; }
 
+    public Receipts Receipts { get; } = new();
+
     /// <summary>On return the log holds every transaction that was committed before the call.</summary>
     /// <exception cref="InvalidDataException">The file was changed outside SQLite, or a captured change was damaged.</exception>
     public void Sync()
     {
         if (_capture.IsReplaced) throw new InvalidDataException($"{_path} or its WAL was deleted or replaced");
+        var finished = Receipts.Finished();
         _capture.Capture(Encode);
         while (_captured.TryPeek(out var next))
         {
             using var content = next.Content.OpenRead();
             try
             {
-                _log.AppendAsync(next.Entry, content, CancellationToken.None).Await();
+                byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
+                _log.AppendAsync(next.Entry, content, note, CancellationToken.None).Await();
             }
             catch (LtxException e)
             {
@@ -69,6 +73,8 @@ internal sealed class ChangeShipper : IDisposable
 
             _captured.Dequeue().Content.Dispose();
         }
+
+        Receipts.Forget(finished);
     }
 
     public void CheckpointIfDue()
@@ -86,6 +92,7 @@ internal sealed class ChangeShipper : IDisposable
 
     private void Encode(DatabaseChange change)
     {
+        var calls = Receipts.Begun();
         long number = _log.Head.Position + _captured.Count + 1;
         // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
         if (number > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
@@ -94,7 +101,7 @@ internal sealed class ChangeShipper : IDisposable
         {
             var time = TimeProvider.System.GetUtcNow();
             change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
-            _captured.Enqueue((new PageLogEntry(0, number, number, content.Bytes, time), content));
+            _captured.Enqueue((new PageLogEntry(0, number, number, content.Bytes, time), content, calls));
         }
         catch
         {

@@ -26,7 +26,8 @@ internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, 
 /// Invariants:
 ///   I1 a writer file begins as the standby copy at exactly the position at which its lease began;
 ///   I2 a writer file serves one lease and is never read into the log again;
-///   I3 a node that cannot prepare a writer leaves the lease free, and any other node takes it.
+///   I3 a node that cannot prepare a writer leaves the lease free, and any other node takes it;
+///   I4 no lease begins for a database that is deleted.
 /// </summary>
 internal sealed class ClusterDatabase : IAsyncDisposable
 {
@@ -68,6 +69,10 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public string Name => _database.Name;
 
+    public string Id => _database.Id;
+
+    public PageLog Log => _database.Log;
+
     public int Shard => _database.Shard.Shard;
 
     /// <summary>The newest that this node has seen.</summary>
@@ -77,6 +82,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public string ReplicaPath => _database.Folder.Replica;
 
+    public string ReplicaToken => _database.Folder.ReplicaToken;
+
     public long ReplicaPosition => _replica.Position;
 
     public int SetAsideCount => _former.SetAsideCount;
@@ -84,7 +91,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay ?? _former.Problem
         ?? (Head.Holder is var holder && (holder == _node.Id || _node.CanReach(holder))
             ? null
-            : $"no writer is reachable; shard {Shard} needs a leader that lists the database in cluster.sqlite.databases");
+            : $"no writer is reachable; shard {Shard} needs a leader"
+                + (Id.Length > 0 ? "" : " that lists the database in cluster.sqlite.databases"));
 
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
@@ -173,6 +181,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         // This read needs a quorum, so a deposed leader steps down before it disturbs the writer.
         var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
+        var catalog = new DatabaseCatalog(Log.Keys).ReadAsync(local: false, _stop.Token).Await();
+        if (Id.Length > 0 ? catalog.IdOf(Name) != Id : catalog.IsDeleting(Name)) return; // I4
         if (Leads && !Rests ? AwaitsRelease(head) : !IsLeftFree(head)) return;
         var lifetime = new CancellationTokenSource();
         PageLogWriter? lease = null;

@@ -1,47 +1,74 @@
 using Cluster.Actors;
+using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.PageLogs;
+using Cluster.Node.Resp;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.SqliteCluster;
 
-/// <summary>The SQLite databases of this node. A node without any never creates this object and never loads SQLite.</summary>
+/// <summary>The SQLite databases of this node, from its configuration and the catalogs. Without any it never loads SQLite.</summary>
 internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
 {
     private readonly SqliteClusterSettings _settings;
-    private readonly string _root;
-    private readonly FileStream _folderLock;
+    private readonly DatabaseRoot _root;
+    private readonly Dictionary<string, DatabaseFolder> _configured;
     private readonly Lock _gate = new();
-    private volatile ClusterDatabase[] _all = [];
-    private bool _isDisposed;
+    private readonly CancellationTokenSource _stop = new();
 
+    /// <summary>By shard, as a quorum has confirmed them.</summary>
+    private readonly Dictionary<int, CatalogState> _catalogs = [];
+    private readonly Action<ClusterDatabases> _onFirst;
+    private volatile ClusterDatabase[] _all = [];
+    private volatile Surroundings? _node;
+    private volatile string? _problem;
+    private Task? _watching;
+    private Task _closing = Task.CompletedTask;
+
+    /// <param name="onFirst">Called when the node gets its first database.</param>
     /// <exception cref="SettingsException">The folder cannot be used.</exception>
-    public ClusterDatabases(ClusterSettings settings)
+    public ClusterDatabases(ClusterSettings settings, Action<ClusterDatabases> onFirst)
     {
-        _settings = settings.Sqlite;
-        _root = _settings.Folder.Length > 0 ? Path.GetFullPath(_settings.Folder) : Path.Combine(settings.DataDir, "sqlite");
+        (_settings, _root, _onFirst) = (settings.Sqlite, new DatabaseRoot(settings), onFirst);
         try
         {
-            DatabaseFolder.CreateParent(_root);
-            _folderLock = File.Open(Path.Combine(_root, "sqlite.lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
-            foreach (string name in _settings.Databases) FolderOf(name).ResetWork();
+            _configured = _settings.Databases.ToDictionary(name => name, name => _root.Prepare(name, id: ""));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch
         {
-            _folderLock?.Dispose();
-            throw new SettingsException($"cluster.sqlite.dir: each node needs a writable folder of its own: {e.Message}");
+            _root.Dispose();
+            throw;
         }
     }
+
+    public SqlLimits Limits => _settings.Limits;
+
+    /// <summary>One creation at a time, so that a burst cannot pass the limit.</summary>
+    public SemaphoreSlim Creating { get; } = new(1);
+
+    /// <summary>Until then, only requests make this node read a catalog.</summary>
+    public bool IsWatching => _watching is not null;
+
+    /// <summary>Why it can neither run SQL nor change a catalog. Null if it can.</summary>
+    public string? Unavailability => _stop.IsCancellationRequested ? "the node is stopping"
+        : _node is null ? "the node is starting"
+        : _node.Self.FeatureLevel() >= FeatureLevels.PeerRequests ? null
+        : $"this needs feature level {FeatureLevels.PeerRequests}; upgrade all nodes and run `cluster level raise`";
 
     /// <summary>Empty until the shards run.</summary>
     public IReadOnlyList<ClusterDatabase> All => _all;
 
-    public IEnumerable<string> Alarms =>
-        from database in _all let problem = database.Problem where problem is not null select $"SQLite database {database.Name}: {problem}";
+    public IEnumerable<string> Alarms => _all
+        .Select(database => database.Problem is { } problem ? $"SQLite database {database.Name}: {problem}" : null)
+        .Append(_problem).OfType<string>();
 
-    public void Start(NodeContext context, ILoggerFactory logs)
+    public static string Missing(string name) =>
+        $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
+
+    public void Start(NodeContext context, RespServices resp, PeerClient peers, ILoggerFactory logs)
     {
         var (router, directory) = (context.Shards!.Router, context.Shards.Directory);
         var clock = new MonotonicClock(context.Time);
@@ -49,12 +76,51 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         var node = new DatabaseNode(
             context.Contact.Self.Id, () => context.Topology?.Content.Level ?? 0,
             other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience));
-        DatabaseContext ContextOf(string name) => new(
-            name, DatabaseContext.LogOf(router, name), directory[PageLogName.ShardOf(router, name)], FolderOf(name), _settings,
-            logs.CreateLogger($"sqlite/{name}"));
         lock (_gate)
         {
-            if (!_isDisposed) _all = [.. _settings.Databases.Select(name => new ClusterDatabase(ContextOf(name), node))];
+            if (_stop.IsCancellationRequested) return;
+            _node = new(node, router, directory, logs, new CatalogWatch(this, resp, peers, logs.CreateLogger("sqlite")));
+            foreach (var (name, folder) in _configured) Open(name, id: "", folder);
+            if (_root.WasUsed) Watch();
+        }
+    }
+
+    public bool IsConfigured(string name) => _configured.ContainsKey(name);
+
+    public ClusterDatabase? Find(string name) => Array.Find(_all, database => database.Name == name);
+
+    /// <summary>Null only if a quorum has confirmed that it does not exist.</summary>
+    /// <param name="confirm">Also asks about one that is open, which may have been deleted.</param>
+    public async ValueTask<ClusterDatabase?> FindAsync(string name, bool confirm, CancellationToken cancellation)
+    {
+        if (Find(name) is { } open && (!confirm || IsConfigured(name))) return open;
+        await RefreshAsync(ShardOf(name), cancellation).ConfigureAwait(false);
+        return Find(name);
+    }
+
+    /// <summary>Needs a quorum only if the catalog has changed.</summary>
+    public async Task<CatalogState> FollowAsync(int shard, CancellationToken cancellation)
+    {
+        var local = await CatalogOf(shard).ReadAsync(local: true, cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (_problem is null && _catalogs.TryGetValue(shard, out var known) && known.Revision >= local.Revision) return known;
+        }
+
+        return await RefreshAsync(shard, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Blocks. On Windows it fails while an application has a file open.</summary>
+    public void RemoveDeletedFolders()
+    {
+        foreach (var (name, id) in _root.ListCreated())
+        {
+            lock (_gate)
+            {
+                if (!_closing.IsCompleted || !_catalogs.TryGetValue(ShardOf(name), out var catalog) || catalog.IdOf(name) == id) continue;
+            }
+
+            _root.Delete(name, id);
         }
     }
 
@@ -66,21 +132,75 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         Each(to.Gauge("cluster_sqlite_txid", "Newest committed transaction id that this node has seen."), db => db.Head.Position);
         Each(to.Gauge("cluster_sqlite_replica_txid", "Transaction id of this node's replica file."), db => db.ReplicaPosition);
         Each(to.Gauge("cluster_sqlite_log_bytes", "Bytes of the retained LTX files in the shard."), db => db.Head.Bytes);
+        Each(to.Gauge("cluster_sqlite_streams", "Open SQL streams on this node."), db => db.Writer?.Sql.Streams ?? 0);
         Each(to.Counter("cluster_sqlite_set_aside_total", "Writer files that were set aside."), db => db.SetAsideCount);
     }
 
     /// <summary>Releases the leases. Call while the shards still run.</summary>
     public async ValueTask DisposeAsync()
     {
-        lock (_gate) _isDisposed = true;
-        await Task.WhenAll(_all.Select(database => database.DisposeAsync().AsTask())).ConfigureAwait(false);
-        await _folderLock.DisposeAsync().ConfigureAwait(false);
+        await _stop.CancelAsync().ConfigureAwait(false);
+        Task[] ending;
+        lock (_gate) ending = [_closing, _watching ?? Task.CompletedTask, .. _all.Select(CloseAsync)];
+        await Task.WhenAll(ending).ConfigureAwait(false);
+        _root.Dispose();
     }
 
-    private DatabaseFolder FolderOf(string name) => new(Path.Combine(_root, name), name, _settings.KeepSetAside);
+    private static Task CloseAsync(ClusterDatabase database) => database.DisposeAsync().AsTask();
+
+    private int ShardOf(string name) => PageLogName.ShardOf(_node!.Router, name);
+
+    private DatabaseCatalog CatalogOf(int shard) => new(new RoutedShardKeys(_node!.Router, shard));
+
+    private async Task<CatalogState> RefreshAsync(int shard, CancellationToken cancellation)
+    {
+        var state = await CatalogOf(shard).ReadAsync(local: false, cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
+            if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
+            _catalogs[shard] = state;
+            var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
+            if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
+            if (!state.Databases.IsEmpty) Watch();
+            foreach (string name in state.Databases.Keys)
+                if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
+            _problem = null;
+            return state;
+        }
+    }
+
+    private DatabaseFolder Prepare(string name, string id)
+    {
+        try
+        {
+            return _root.Prepare(name, id);
+        }
+        catch (SettingsException e)
+        {
+            throw new PageLogException(PageLogProblem.Unavailable, _problem = $"SQLite database {name}: {e.Message}");
+        }
+    }
+
+    private void Open(string name, string id, DatabaseFolder folder)
+    {
+        var (log, logger) = (DatabaseContext.LogOf(_node!.Router, name), _node.Logs.CreateLogger($"sqlite/{name}"));
+        var context = new DatabaseContext(name, log, _node.Shards[ShardOf(name)], folder, _settings, logger) { Id = id };
+        _all = [.. _all, new ClusterDatabase(context, _node.Self)];
+    }
+
+    private void Watch()
+    {
+        if (IsWatching) return;
+        _watching = Task.Run(() => _node!.Watch.RunAsync(_node.Router, _node.Shards, _stop.Token));
+        _onFirst(this);
+    }
 
     private void Each(MetricWriter metric, Func<ClusterDatabase, long> value)
     {
         foreach (var database in _all) metric.Sample("database", database.Name, value(database));
     }
+
+    private sealed record Surroundings(
+        DatabaseNode Self, ShardRouter Router, ShardDirectory Shards, ILoggerFactory Logs, CatalogWatch Watch);
 }

@@ -8,12 +8,19 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
 {
     private const string WriterPrefix = "writer-";
 
+    private readonly Lock _gate = new();
+
     public string Replica => Path.Combine(root, "replica.db");
+
+    /// <summary>Stored beside the replica file. It shows a client that the path on its own machine is this node's file.</summary>
+    public string ReplicaToken { get; } = Guid.NewGuid().ToString("N");
 
     /// <summary>Private to the node and emptied at its start.</summary>
     public string Work => Path.Combine(root, "work");
 
     public string Standby => Path.Combine(Work, "standby.db");
+
+    private string TokenFile => Replica + ".token";
 
     private string SetAsideFolder => Path.Combine(root, "set-aside");
 
@@ -40,6 +47,8 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
     {
         CreateParent(Path.GetDirectoryName(root)!);
         Directory.CreateDirectory(Work);
+        lock (_gate)
+            if (!File.Exists(TokenFile) || File.ReadAllText(TokenFile) != ReplicaToken) File.WriteAllText(TokenFile, ReplicaToken);
     }
 
     public void ResetWork()

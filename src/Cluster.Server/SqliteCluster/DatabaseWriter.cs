@@ -48,6 +48,7 @@ internal sealed class DatabaseWriter : IDisposable
             throw;
         }
 
+        Sql = new SqlService(database, this, lifetime.Token);
         _sync = new RepeatedStep("the sync", _log);
         _compaction = new RepeatedStep("compaction", _log);
         var compaction = new DatabaseCompaction(database, lease);
@@ -63,6 +64,10 @@ internal sealed class DatabaseWriter : IDisposable
 
     /// <summary>Unless the file is fully replicated, the owner has to seal it with this in the end.</summary>
     public WriteFence Fence { get; }
+
+    public SqlService Sql { get; }
+
+    public Receipts Receipts => _shipper.Receipts;
 
     public PageLogHead Head => _lease.Head;
 
@@ -102,6 +107,7 @@ internal sealed class DatabaseWriter : IDisposable
         _lifetime.Cancel();
         _ = SyncAsync();
         Task.WaitAll(_syncing, _compacting);
+        Sql.Dispose();
         _shipper.Dispose();
         _lease.Dispose();
         _lifetime.Dispose();
@@ -121,7 +127,7 @@ internal sealed class DatabaseWriter : IDisposable
     private void Step()
     {
         _isFinishing = Environment.TickCount64 >= Volatile.Read(ref _releaseBy);
-        bool isLocked = IsReleasing && Fence.TryLock(ReleasePoll);
+        bool isLocked = IsReleasing && Sql.IsQuiet && Fence.TryLock(ReleasePoll);
         _isFinishing |= isLocked;
         Sync();
         if (_isFinishing)
@@ -135,12 +141,12 @@ internal sealed class DatabaseWriter : IDisposable
         _shipper.CheckpointIfDue();
     }
 
-    /// <summary>A statement may have changed nothing only because the file is stale. So every answer needs a commit of the lease.</summary>
+    /// <summary>A statement may have changed nothing only because the file is stale. So every answer needs a quorum.</summary>
     private void Sync()
     {
         long before = Head.Position;
         _shipper.Sync();
-        if (_requests.HasTaken && Head.Position == before) _lease.TouchAsync().Await();
+        if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync().Await();
         _requests.Answer(Head.Position);
     }
 

@@ -9,6 +9,8 @@ public sealed record SqliteClusterSettings(
     IReadOnlyList<string> Databases, string Folder, TimeSpan SyncInterval, TimeSpan CompactionInterval,
     TimeSpan TransactionRetention, TimeSpan Retention, int KeepSetAside)
 {
+    internal SqlLimits Limits { get; init; } = SqlLimits.Default;
+
     internal static SqliteClusterSettings Read(SettingsReader reader)
     {
         const string key = "cluster.sqlite.databases";
@@ -25,6 +27,9 @@ public sealed record SqliteClusterSettings(
             reader.Duration("cluster.sqlite.compaction-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
             reader.Duration("cluster.sqlite.transaction-retention", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             reader.Duration("cluster.sqlite.retention", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-            reader.Integer("cluster.sqlite.keep-set-aside", 1, 10_000));
+            reader.Integer("cluster.sqlite.keep-set-aside", 1, 10_000))
+        {
+            Limits = SqlLimits.Read(reader),
+        };
     }
 }

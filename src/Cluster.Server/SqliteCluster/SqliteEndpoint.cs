@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Topology;
 using Cluster.Node.Http;
 using Cluster.Node.PageLogs;
 using Cluster.Node.Resp;
@@ -8,11 +9,12 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Node.SqliteCluster;
 
 /// <summary>The routes below /api/sqlite (docs/sqlite/cluster.md). A node also serves the logs of unlisted databases.</summary>
-internal sealed class SqliteEndpoint(RespServices resp, IReadOnlyList<ClusterDatabase> databases, HttpContext context)
+internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context)
 {
     public const string Path = "/api/sqlite";
 
     private static readonly TimeSpan ReplicaPoll = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1);
 
     private readonly string _name = context.RouteValue("database");
     private CancellationToken _timeout;
@@ -43,16 +45,27 @@ internal sealed class SqliteEndpoint(RespServices resp, IReadOnlyList<ClusterDat
         }
     }
 
-    public Task RefuseAsync() => context.Response.Headers.Allow is [var allowed]
-        ? FailAsync(Status405MethodNotAllowed, $"expected {allowed}")
+    public Task RefuseAsync() =>
+        context.Response.Headers.Allow is [var allowed] ? FailAsync(Status405MethodNotAllowed, $"expected {allowed}")
+        : context.RouteValue("unknown") is "v2/pipeline" or "v3/pipeline" ? SqlEndpoint.AdviseSlashAsync(context)
         : FailAsync(Status404NotFound, "not found");
 
-    public Task ListAsync() => ReplyAsync(new DatabaseList([.. databases.Where(IsShown).Select(StatusOf)]));
+    public async Task ListAsync()
+    {
+        // The list is this node's view, so it does not fail for a shard without a quorum.
+        int unread = databases.IsWatching ? 0 : resp.Backend!.Router.Shards;
+        var reads = Enumerable.Range(0, unread).Select(Task (shard) => databases.FollowAsync(shard, _timeout));
+        await Task.WhenAll(reads).WaitAsync(ListPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ReplyAsync(new DatabaseList([.. databases.All.Where(IsShown).Select(StatusOf)])).ConfigureAwait(false);
+    }
 
     public async Task StatusAsync()
     {
-        var database = Listed();
-        long wanted = Number("txid", context.Query("txid") ?? "0");
+        bool isLatest = context.Query("txid") == "latest";
+        var database = await FindAsync(confirm: isLatest).ConfigureAwait(false);
+        long wanted = isLatest
+            ? (await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false)).Position
+            : Number("txid", context.Query("txid") ?? "0");
         try
         {
             while (database.ReplicaPosition < wanted) await Task.Delay(ReplicaPoll, _timeout).ConfigureAwait(false);
@@ -68,7 +81,7 @@ internal sealed class SqliteEndpoint(RespServices resp, IReadOnlyList<ClusterDat
 
     public async Task SyncAsync()
     {
-        var database = Listed();
+        var database = await FindAsync(confirm: false).ConfigureAwait(false);
         if (context.Query("lease") is not { Length: > 0 } lease)
             throw new BadHttpRequestException($"expected ?lease=, with the value that {Path}/{database.Name} returned beside the path");
         if (database.Writer is not { } writer || writer.Lease != lease
@@ -82,25 +95,59 @@ internal sealed class SqliteEndpoint(RespServices resp, IReadOnlyList<ClusterDat
         await ReplyAsync(new { txid = position }).ConfigureAwait(false);
     }
 
+    public async Task CreateAsync()
+    {
+        var log = Log();
+        bool created = false;
+        if (await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false) is null)
+        {
+            if (databases.Unavailability is { } cause) throw new PageLogException(PageLogProblem.Unavailable, cause);
+            await databases.Creating.WaitAsync(_timeout).ConfigureAwait(false);
+            try
+            {
+                if (databases.All.Count(other => other.Name != _name) >= databases.Limits.Databases)
+                    throw new BadHttpRequestException("the cluster has reached cluster.sqlite.limits.databases", Status409Conflict);
+                created = await new DatabaseCatalog(log.Keys).CreateAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
+                await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false);
+            }
+            finally
+            {
+                databases.Creating.Release();
+            }
+
+            await TellOthersAsync().ConfigureAwait(false);
+        }
+
+        await ReplyAsync(new { created }, created ? Status201Created : Status200OK).ConfigureAwait(false);
+    }
+
     public async Task DeleteAsync()
     {
         var log = Log();
+        var catalog = new DatabaseCatalog(log.Keys);
         var head = await log.ReadHeadAsync(_timeout).ConfigureAwait(false);
-        if (head.Position == 0) throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
-        bool isHeld = head.Holder != Guid.Empty && head.Holder != resp.NodeId && context.Query("force") != "true";
-        using var writer = isHeld || databases.Any(database => database.Name == _name)
-            ? null
-            : await PageLogWriter.TryAcquireAsync(log, resp.NodeId, head.Generation, _timeout).ConfigureAwait(false);
-        if (writer is null)
+        var entry = (await catalog.ReadAsync(local: false, _timeout).ConfigureAwait(false)).Databases.GetValueOrDefault(_name);
+        if (entry is null && head.Position == 0)
+            throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
+        bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != resp.NodeId && context.Query("force") != "true";
+        if (isHeld || databases.IsConfigured(_name)) throw InUse();
+        if (entry is null && resp.Topology.Level < FeatureLevels.PeerRequests)
         {
-            throw new BadHttpRequestException(
-                $"{_name} is in use; remove it from cluster.sqlite.databases on every node. If its last writer crashed, add ?force=true",
-                Status409Conflict);
+            // Older nodes would not heed the mark.
+            if (!await DatabaseCatalog.TryClearAsync(log, head, resp.NodeId, _timeout).ConfigureAwait(false)) throw InUse();
+        }
+        else
+        {
+            await catalog.MarkDeletedAsync(_name, entry, _timeout).ConfigureAwait(false);
+            await Task.WhenAll(databases.FindAsync(_name, confirm: true, _timeout).AsTask(), TellOthersAsync()).ConfigureAwait(false);
+            await catalog.FinishDeletionAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
         }
 
-        await writer.ClearAsync().ConfigureAwait(false);
-        await writer.ReleaseAsync().ConfigureAwait(false);
         await ReplyAsync(new { deletedBytes = head.Bytes }).ConfigureAwait(false);
+
+        BadHttpRequestException InUse() => new(
+            $"{_name} is in use; remove it from cluster.sqlite.databases on every node. If its last writer crashed, add ?force=true",
+            Status409Conflict);
     }
 
     public async Task ListFilesAsync()
@@ -123,14 +170,18 @@ internal sealed class SqliteEndpoint(RespServices resp, IReadOnlyList<ClusterDat
         var holder = resp.Topology.Current.Find(head.Holder);
         return new(
             database.Name, database.Shard, writer is null ? "replica" : "writer", writer?.Path, writer?.Lease, holder?.Name, holder?.Http,
-            head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem);
+            head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
+            database.Id, database.ReplicaToken);
     }
 
     private bool IsShown(ClusterDatabase database) =>
         Caller.Of(context) is var caller && (caller.Has(Right.View) || caller.Has(Right.ReadDatabase, database.Name));
 
-    private ClusterDatabase Listed() => databases.FirstOrDefault(database => database.Name == _name)
-        ?? throw new BadHttpRequestException($"{_name} is not in cluster.sqlite.databases of this node", Status404NotFound);
+    private async Task<ClusterDatabase> FindAsync(bool confirm) => await databases.FindAsync(_name, confirm, _timeout).ConfigureAwait(false)
+        ?? throw new BadHttpRequestException(ClusterDatabases.Missing(_name), Status404NotFound);
+
+    private Task<bool[]> TellOthersAsync() => Task.WhenAll(
+        resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).Select(node => CatalogWatch.TellAsync(peers, node, _name)));
 
     private PageLog Log() => PageLogName.IsValid(_name)
         ? DatabaseContext.LogOf(resp.Backend!.Router, _name)

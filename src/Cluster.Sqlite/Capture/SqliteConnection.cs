@@ -42,6 +42,8 @@ internal sealed unsafe class SqliteConnection : IDisposable
 
     private SqliteConnection(sqlite3 handle, string path) => (_handle, _path) = (handle, path);
 
+    public sqlite3 Handle => _handle;
+
     /// <summary>The path with symbolic links resolved. The -wal and -shm files are next to it.</summary>
     public string FilePath => raw.sqlite3_db_filename(_handle, "main").utf8_to_string();
 

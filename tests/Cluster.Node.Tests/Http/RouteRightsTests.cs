@@ -62,6 +62,9 @@ public sealed class RouteRightsTests
     public void No_route_that_can_change_something_needs_only_a_right_to_look()
     {
         var changing = _routes.Where(route => route.Methods is [not "GET", ..] && route.Pattern != "/api/session");
+
+        // These check the right to write for each statement.
+        changing = changing.Where(route => !Regex.IsMatch(route.Pattern, "^/api/sqlite/{database}/v[23]/(pipeline|cursor)$"));
         Assert.DoesNotContain(changing, route => route.Needs is not (Admin or Keys or Feed or WriteBucket or WriteDatabase));
     }
 

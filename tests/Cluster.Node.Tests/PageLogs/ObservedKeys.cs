@@ -12,6 +12,9 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     /// <summary>Runs in place of a write and gets the function that sends it.</summary>
     public Func<Func<Task<WatchedValue>>, Task<WatchedValue>>? OnWrite { get; set; }
 
+    /// <summary>Likewise for an exchange without changes.</summary>
+    public Func<Func<Task<WatchedValue>>, Task<WatchedValue>>? OnConfirm { get; set; }
+
     public Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local) => _shard.GetAsync(keys, local);
 
     public Task SetAsync(byte[] key, byte[] value) => _shard.SetAsync(key, value);
@@ -20,7 +23,7 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     {
         _named.UnionWith(changes.Select(change => Convert.ToHexString(change.Key)));
         Task<WatchedValue> Send() => _shard.ExchangeAsync(guard, token, changes);
-        return changes.Count > 0 && OnWrite is { } intercept ? intercept(Send) : Send();
+        return (changes.Count > 0 ? OnWrite : OnConfirm) is { } intercept ? intercept(Send) : Send();
     }
 
     public async Task<int> CountStoredAsync() =>

@@ -158,7 +158,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         Run(deposed.Path, Table, "INSERT INTO t VALUES('locked')");
         await deposed.SyncAsync();
         Task<DatabaseWriter>? takeover = null;
-        keys.OnWrite = async send =>
+        keys.OnConfirm = async send =>
         {
             await (takeover ??= second.TakeOverAsync());
             return await send();

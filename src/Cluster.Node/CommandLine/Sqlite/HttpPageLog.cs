@@ -49,24 +49,29 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
     public void Dispose() => _client.Dispose();
 
     /// <summary>Repeats a request that the shard could not serve, so that a change of leader does not end a restore.</summary>
-    private async Task<HttpResponseMessage> SendAsync(string path, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
     {
         for (Stopwatch? failing = null; ; failing ??= Stopwatch.StartNew())
         {
-            var response = await _client.GetAsync(path, cancellation).ConfigureAwait(false);
+            using var request = new HttpRequestMessage(method, path);
+            var response = await _client.SendAsync(request, cancellation).ConfigureAwait(false);
             if (response.StatusCode != HttpStatusCode.ServiceUnavailable || failing?.Elapsed > RetryTime) return response;
             response.Dispose();
             await Task.Delay(RetryDelay, cancellation).ConfigureAwait(false);
         }
     }
 
-    private async Task<byte[]> GetAsync(FormattableString path, CancellationToken cancellation)
+    private async Task<byte[]> GetAsync(FormattableString path, CancellationToken cancellation) =>
+        (await RequestAsync(HttpMethod.Get, path.ToString(CultureInfo.InvariantCulture), cancellation).ConfigureAwait(false)).Body;
+
+    /// <summary>An idempotent request below the database's URL.</summary>
+    public async Task<(HttpStatusCode Status, byte[] Body)> RequestAsync(HttpMethod method, string path, CancellationToken cancellation)
     {
         try
         {
-            using var response = await SendAsync(path.ToString(CultureInfo.InvariantCulture), cancellation).ConfigureAwait(false);
+            using var response = await SendAsync(method, path, cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
-            if (response.IsSuccessStatusCode) return body;
+            if (response.IsSuccessStatusCode) return (response.StatusCode, body);
             var problem = response.StatusCode switch
             {
                 HttpStatusCode.NotFound => PageLogProblem.NotFound,

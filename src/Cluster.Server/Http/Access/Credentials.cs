@@ -25,7 +25,12 @@ internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool
     public Caller? Check(HttpContext context)
     {
         if (Shown(context, "Bearer") is { } token)
-            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(Encoding.UTF8.GetBytes(token)) || IsTokenOfNode(token));
+        {
+            // libSQL's clients have only a token, so it may also be USER:PASSWORD.
+            byte[] bytes = Encoding.UTF8.GetBytes(token);
+            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes) || IsTokenOfNode(token)) ?? OfToken(context, bytes);
+        }
+
         if (Shown(context, "Basic") is not { } encoded) return null;
         var pair = new byte[encoded.Length];
         return Convert.TryFromBase64String(encoded, pair, out int length) && pair.AsSpan(0, length).IndexOf((byte)':') is >= 0 and var colon
@@ -44,6 +49,12 @@ internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool
         resp.Access.Log.Add("auth", "http", "AUTH"u8, named, resp.ApplyDefaults(new ClientSession(0, AddressOf(context), null)));
         return null;
     }
+
+    /// <summary>Only with the name of a user. The start of an outdated secret must not appear in the ACL log.</summary>
+    private Caller? OfToken(HttpContext context, byte[] token) =>
+        token.AsSpan().IndexOf((byte)':') is >= 0 and var colon && (colon == 0 || resp.Access.Find(token.AsSpan(0, colon)) is not null)
+            ? Check(context, token[..colon], token[(colon + 1)..])
+            : null;
 
     private Caller? OfSecret(Func<bool> isValid) => secrets.AreNeeded && isValid() ? Caller.WithSecret(isValid) : null;
 

@@ -56,7 +56,7 @@ internal sealed class HttpGuard
             return context.ReplyAsync(Status403Forbidden, reason);
         if (caller is null) return next(context);
         if (isBehind && right is not (Right.SignedIn or Right.Metrics or Right.View))
-            return context.ReplyAsync(Status503ServiceUnavailable, AccessControl.BehindText + "\n");
+            return HttpRoute.Of(context)!.Postpone(context, AccessControl.BehindText);
         context.Features.Set(caller);
         return RunAsync(context, next, caller, right);
     }

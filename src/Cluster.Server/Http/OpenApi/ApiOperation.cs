@@ -39,6 +39,9 @@ internal sealed record ApiOperation(string Id, string Summary, ApiBody Reply, pa
 {
     public ApiBody? Request { get; init; }
 
+    /// <summary>The reply may also have status 201.</summary>
+    public bool MayCreate { get; init; }
+
     /// <summary>The reply with status 409, if that is not the usual error.</summary>
     public ApiBody? Conflict { get; init; }
 }

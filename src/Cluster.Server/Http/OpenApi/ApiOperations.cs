@@ -88,6 +88,15 @@ internal static class ApiOperations
         "DELETE /api/sqlite/{database}" => new(
             "deleteDatabase", "Delete a database that no node lists", Of(Number("deletedBytes", "The size of its log.").Required()),
             Flag("force", "Also if a writer that crashed holds the lease.")),
+        "PUT /api/sqlite/{database}" => new("createDatabase", "Create it unless it exists", Of(Flag("created", "It is new.").Required()))
+        {
+            MayCreate = true,
+        },
+        "GET /api/sqlite/{database}/v2" => new("probeHrana2", "Shows that the node speaks Hrana 2", PlainText),
+        "GET /api/sqlite/{database}/v3" => new("probeHrana3", "Shows that the node speaks Hrana 3", PlainText),
+        "POST /api/sqlite/{database}/v2/pipeline" => new("runSql2", "Run a pipeline of Hrana 2", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v3/pipeline" => new("runSql", "Run a pipeline of Hrana 3", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v3/cursor" => new("runSqlCursor", "Run a batch of Hrana 3", Lines) { Request = Json },
         "POST /api/sqlite/{database}/sync" => new(
             "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
             Text("lease", "The lease that came with the writer's path.").Required()),

@@ -46,6 +46,7 @@ internal sealed class OpenApiDocument
     {
         string success = operation.Reply.MediaType == ApiBody.Lines.MediaType ? "One object a line." : "Success.";
         var responses = new JsonObject { ["200"] = Body(success, operation.Reply) };
+        if (operation.MayCreate) responses["201"] = Body("Created.", operation.Reply);
         if (operation.Conflict is { } conflict) responses["409"] = Body("A part was refused.", conflict);
         responses["default"] = Body("The cause of a refusal or failure.", ApiBody.Of<ApiError>(), ApiBody.PlainText);
 

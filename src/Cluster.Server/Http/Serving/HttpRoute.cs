@@ -13,6 +13,10 @@ internal sealed record HttpRoute(string[] Methods, string Pattern, RequestDelega
     /// <summary>Its requests go into the audit log.</summary>
     public bool IsAudited { get; init; } = Needs == Right.Admin && !Methods.Contains("GET");
 
+    /// <summary>Answers with 503 and a cause, while the guard cannot let a request run yet.</summary>
+    public Func<HttpContext, string, Task> Postpone { get; init; } =
+        (context, cause) => context.ReplyAsync(StatusCodes.Status503ServiceUnavailable, cause + "\n");
+
     /// <summary>Null if no row matches.</summary>
     public static HttpRoute? Of(HttpContext context) => context.GetEndpoint()?.Metadata.GetMetadata<HttpRoute>();
 

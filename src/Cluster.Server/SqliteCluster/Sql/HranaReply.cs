@@ -1,0 +1,164 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text.Json;
+
+namespace Cluster.Node.SqliteCluster;
+
+internal sealed record SqlColumn(string Name, string? DeclaredType);
+
+/// <param name="Rows">Each is a JSON array.</param>
+internal sealed record StatementResult(SqlColumn[] Columns, List<byte[]> Rows, long AffectedRows, long? LastRowid, bool IsReadOnly);
+
+internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly);
+
+/// <summary>
+/// Writes the outcomes of requests as Hrana's JSON. An outcome is a result, a description, a <see cref="StatementException"/>, the
+/// outcomes of a batch, the state of autocommit, or null.
+/// </summary>
+internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes)
+{
+    public static ReadOnlyMemory<byte> Write(string databaseId, string? baton, HranaRequest[] requests, object?[] outcomes, bool isCursor)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
+        var reply = new HranaReply(json, bytes);
+        json.WriteStartObject();
+        json.WriteString("database_id", databaseId);
+        json.WriteString("baton", baton);
+        json.WriteNull("base_url");
+        if (isCursor) reply.Entries((object?[])outcomes[0]!);
+        else reply.List("results", requests.Zip(outcomes), pair => reply.Response(pair.First.Type, pair.Second));
+        reply.EndLine();
+        return bytes.WrittenMemory;
+    }
+
+    private void Response(string type, object? outcome)
+    {
+        Begin(outcome is StatementException ? "error" : "ok");
+        if (outcome is StatementException)
+        {
+            Field("error", outcome);
+        }
+        else
+        {
+            json.WritePropertyName("response");
+            Begin(type);
+            if (outcome is bool isAutocommit) json.WriteBoolean("is_autocommit", isAutocommit);
+            else if (outcome is not null) Field("result", outcome);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndObject();
+    }
+
+    private void Entries(object?[] steps)
+    {
+        foreach (var (step, outcome) in steps.Index().Where(pair => pair.Item is not null))
+        {
+            NextLine(outcome is StatementException ? "step_error" : "step_begin");
+            json.WriteNumber("step", step);
+            if (outcome is not StatementResult result)
+            {
+                Field("error", outcome);
+                continue;
+            }
+
+            List("cols", result.Columns, Value);
+            foreach (byte[] row in result.Rows)
+            {
+                NextLine("row");
+                Field("row", row);
+            }
+
+            NextLine("step_end");
+            Counts(result);
+        }
+    }
+
+    private void Value(object? value)
+    {
+        if (value is null or byte[])
+        {
+            json.WriteRawValue(value is byte[] row ? row : "null"u8, skipInputValidation: true);
+            return;
+        }
+
+        json.WriteStartObject();
+        switch (value)
+        {
+            case SqlColumn column:
+                json.WriteString("name", column.Name);
+                json.WriteString("decltype", column.DeclaredType);
+                break;
+            case StatementResult result:
+                List("cols", result.Columns, Value);
+                List("rows", result.Rows, Value);
+                Counts(result);
+                break;
+            case StatementException error:
+                json.WriteString("message", error.Message);
+                json.WriteString("code", error.Code);
+                json.WriteNumber("extended_code", error.ExtendedCode);
+                break;
+            case StatementDescription description:
+                List("params", description.Parameters, Parameter);
+                List("cols", description.Columns, Value);
+                json.WriteBoolean("is_explain", description.IsExplain);
+                json.WriteBoolean("is_readonly", description.IsReadOnly);
+                break;
+            case object?[] steps:
+                List("step_results", steps.Select(step => step as StatementResult), Value);
+                List("step_errors", steps.Select(step => step as StatementException), Value);
+                break;
+        }
+
+        json.WriteEndObject();
+    }
+
+    private void Parameter(string? name)
+    {
+        json.WriteStartObject();
+        json.WriteString("name", name);
+        json.WriteEndObject();
+    }
+
+    private void Counts(StatementResult result)
+    {
+        json.WriteNumber("affected_row_count", result.AffectedRows);
+        json.WriteString("last_insert_rowid", result.LastRowid?.ToString(CultureInfo.InvariantCulture));
+        json.WriteBoolean("is_readonly", result.IsReadOnly);
+    }
+
+    private void Field(string name, object? value)
+    {
+        json.WritePropertyName(name);
+        Value(value);
+    }
+
+    private void List<T>(string name, IEnumerable<T> items, Action<T> write)
+    {
+        json.WriteStartArray(name);
+        foreach (var item in items) write(item);
+        json.WriteEndArray();
+    }
+
+    private void Begin(string type)
+    {
+        json.WriteStartObject();
+        json.WriteString("type", type);
+    }
+
+    private void NextLine(string type)
+    {
+        EndLine();
+        Begin(type);
+    }
+
+    private void EndLine()
+    {
+        json.WriteEndObject();
+        json.Flush();
+        json.Reset();
+        bytes.Write("\n"u8);
+    }
+}

@@ -1,0 +1,170 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>Runs the requests of one call on its stream. <see cref="HranaReply"/> lists the outcomes.</summary>
+internal sealed class PipelineRun(
+    Guid id, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget, CancellationToken cancellation)
+{
+    private static readonly TimeSpan LockPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly HranaStatement WithoutRows = new(WantRows: false);
+
+    private long _deadline;
+
+    /// <summary>A commit has begun. Until then the call can be repeated.</summary>
+    public bool MayHaveCommitted { get; private set; }
+
+    /// <summary>It has outcomes from outside a write transaction that is still open.</summary>
+    public bool NeedsSync { get; private set; }
+
+    public async Task<object?[]> RunAsync(HranaRequest[] requests)
+    {
+        var outcomes = new object?[requests.Length];
+        for (int i = 0; i < requests.Length; i++) outcomes[i] = await OutcomeAsync(requests[i]).ConfigureAwait(false);
+        return outcomes;
+    }
+
+    private async ValueTask<object?> OutcomeAsync(HranaRequest request)
+    {
+        try
+        {
+            switch (request.Type)
+            {
+                case "execute":
+                    return await ExecuteAsync(stream.TextOf(request.Stmt!.Sql, request.Stmt.SqlId), request.Stmt).ConfigureAwait(false);
+                case "batch":
+                    return await BatchAsync(request.Batch!.Steps).ConfigureAwait(false);
+                case "sequence":
+                    for (var text = stream.TextOf(request.Sql, request.SqlId); !text.IsEmpty;)
+                        await ExecuteAsync(text, WithoutRows, isOnly: false).ConfigureAwait(false);
+                    return null;
+                case "describe":
+                    NeedsSync |= !stream.HasTurn;
+                    stream.Connection.RefreshSchema();
+                    using (var statement = Prepare(stream.TextOf(request.Sql, request.SqlId), true)) return statement.Describe(budget);
+                case "get_autocommit":
+                    return !stream.IsInTransaction;
+                case "store_sql":
+                    stream.Store(request.SqlId!.Value, request.Sql!);
+                    return null;
+                case "close_sql":
+                    stream.Forget(request.SqlId!.Value);
+                    return null;
+                default:
+                    NeedsSync |= stream.HasTurn;
+                    stream.Dispose();
+                    return null;
+            }
+        }
+        catch (StatementException e)
+        {
+            return e;
+        }
+    }
+
+    private async ValueTask<object?[]> BatchAsync(HranaStep[] steps)
+    {
+        var outcomes = new object?[steps.Length];
+        foreach (var (i, step) in steps.Index())
+        {
+            if (step.Condition is null || Holds(step.Condition))
+                outcomes[i] = await OutcomeAsync(new("execute", step.Stmt)).ConfigureAwait(false);
+        }
+
+        return outcomes;
+
+        bool Holds(HranaCondition condition) => condition.Type switch
+        {
+            "ok" => outcomes[condition.Step!.Value] is StatementResult,
+            "error" => outcomes[condition.Step!.Value] is StatementException,
+            "not" => !Holds(condition.Cond!),
+            "and" => condition.Conds!.All(Holds),
+            "or" => condition.Conds!.Any(Holds),
+            _ => !stream.IsInTransaction,
+        };
+    }
+
+    private async ValueTask<StatementResult> ExecuteAsync(SqlText text, HranaStatement request, bool isOnly = true)
+    {
+        var (hadTurn, wasInTransaction, beginsReadOnly) = (stream.HasTurn, stream.IsInTransaction, text.TakeReadOnlyMode());
+        bool writes = false;
+        try
+        {
+            using var statement = Prepare(text, isOnly);
+            statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
+            writes = statement.Writes;
+            if (writes && !hadTurn) await TakeTurnAsync().ConfigureAwait(false);
+            for (long end = SqlLimits.After(limits.Wait); !SqlLimits.IsPast(end);)
+            {
+                await SqlThreads.Enter();
+                StartClock();
+                if (stream.Connection.TryRun(statement, request.WantRows != false, budget, MustStop, MayCommit) is { } result)
+                {
+                    stream.IsReadOnlyTransaction |= beginsReadOnly;
+                    return result;
+                }
+
+                // A checkpoint, the end of the lease, or an application that has opened the file.
+                await Task.Delay(LockPoll, cancellation).ConfigureAwait(false);
+            }
+
+            throw Busy();
+        }
+        catch (StatementException e)
+        {
+            await SqlThreads.Enter();
+            if (e.PrimaryCode is SQLITE_BUSY or SQLITE_READONLY && !hadTurn) stream.ReleaseTurn();
+
+            // Such a statement may have stayed in its transaction, or ended it. What the client sends next must not commit on its own.
+            bool isCutShort = e.PrimaryCode is SQLITE_INTERRUPT or SQLITE_TOOBIG or SQLITE_NOMEM or SQLITE_FULL or SQLITE_IOERR;
+            if (isCutShort && wasInTransaction && (writes || !stream.IsInTransaction)) stream.Dispose();
+            throw;
+        }
+        finally
+        {
+            stream.FollowTransaction(limits.Transaction);
+            NeedsSync |= !stream.HasTurn;
+        }
+    }
+
+    private SqlStatement Prepare(SqlText text, bool isOnly)
+    {
+        if (SqlLimits.IsPast(stream.TransactionDeadline)) stream.Dispose();
+        if (text.IsEmpty) throw new StatementException(SQLITE_ERROR, "the SQL has no statement", "SQL_NO_STATEMENT");
+        StartClock();
+        var statement = stream.Connection.Prepare(text, MustStop);
+        if (!isOnly || text.IsEmpty) return statement;
+        statement.Dispose();
+        throw new StatementException(SQLITE_ERROR, "the SQL has several statements; send a batch or a sequence", "SQL_MANY_STATEMENTS");
+    }
+
+    private async ValueTask TakeTurnAsync()
+    {
+        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
+        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
+        bool hasTurn = await stream.TryTakeTurnAsync(limits.Wait, cancellation).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        if (!hasTurn) throw Busy();
+
+        // Otherwise the queue would never leave the write lock to the fence.
+        if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
+    }
+
+    private void StartClock()
+    {
+        cancellation.ThrowIfCancellationRequested();
+        _deadline = Math.Min(SqlLimits.After(limits.Statement), stream.TransactionDeadline);
+    }
+
+    private bool MustStop() => cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline);
+
+    private bool MayCommit()
+    {
+        if (stream.IsReadOnlyTransaction) return false;
+        if (!MayHaveCommitted) writer.Sql.BeginCommits(id);
+        return MayHaveCommitted = true;
+    }
+
+    private static StatementException Busy() =>
+        new(SQLITE_BUSY, "database is locked: other transactions have outlasted cluster.sqlite.limits.wait");
+}

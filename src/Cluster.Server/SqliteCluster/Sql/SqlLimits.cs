@@ -1,0 +1,27 @@
+using Cluster.Node.Configuration;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>The keys of cluster.sqlite.limits.</summary>
+internal sealed record SqlLimits(
+    TimeSpan Wait, TimeSpan Statement, TimeSpan Transaction, TimeSpan IdleTransaction, TimeSpan IdleStream,
+    int ReplyBytes, long MemoryBytes, int Streams, int Databases)
+{
+    public static SqlLimits Default { get; } = Read(new SettingsReader(SettingsLoader.Reference, []));
+
+    public static SqlLimits Read(SettingsReader reader)
+    {
+        const string section = "cluster.sqlite.limits.";
+        return new(
+            Time("wait"), Time("statement"), Time("transaction"), Time("idle-transaction"), Time("idle-stream"),
+            (int)reader.Size(section + "reply-bytes", 64 << 10, 128 << 20), reader.Size(section + "memory-bytes", 64 << 20, 1L << 40),
+            reader.Integer(section + "streams", 1, 10_000), reader.Integer(section + "databases", 0, 1000));
+
+        TimeSpan Time(string key) => reader.Duration(section + key, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
+    }
+
+    /// <summary>A deadline on the clock of <see cref="Environment.TickCount64"/>.</summary>
+    public static long After(TimeSpan time) => Environment.TickCount64 + (long)time.TotalMilliseconds;
+
+    public static bool IsPast(long deadline) => Environment.TickCount64 >= deadline;
+}

@@ -1,0 +1,84 @@
+using System.Security.Cryptography;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>
+/// Serves calls under one lease (docs/design/sql.md). Thread-safe.
+/// Invariant: a reply leaves only after a sync that began after its last statement, unless all of it is provisional.
+/// </summary>
+internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer, CancellationToken lifetime) : IDisposable
+{
+    private const int BatonDigits = 48;
+
+    private readonly SqlLimits _limits = database.Settings.Limits;
+    private readonly SqlStreams _streams = new(writer.Path, database.Settings.Limits);
+    private int _committing;
+
+    public int Streams => _streams.Count;
+
+    /// <summary>No call is between its first write and its reply. During a release no other begins to write.</summary>
+    public bool IsQuiet => !_streams.HasWriter && Volatile.Read(ref _committing) == 0;
+
+    /// <param name="memory">Covers the reply until the caller has sent it.</param>
+    /// <exception cref="SqlCallException">The call has no reply.</exception>
+    public async Task<SqlReply> RunAsync(SqlCall call, MemoryLease memory, CancellationToken aborted)
+    {
+        var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
+        SqlStream? stream = null;
+        PipelineRun? run = null;
+        try
+        {
+            stream = pipeline.Baton is { } shown
+                ? _streams.Resume(shown, call.User)
+                : await _streams.OpenAsync(call.User, ended.Token).ConfigureAwait(false);
+            await SqlThreads.Enter();
+            run = new PipelineRun(call.Id, stream, writer, _limits, new ResultBudget(_limits.ReplyBytes, memory), ended.Token);
+            var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
+            string? baton = stream.IsClosed ? null : RandomNumberGenerator.GetHexString(BatonDigits);
+            var json = HranaReply.Write(database.Id, baton, pipeline.Requests, outcomes, call.IsCursor);
+            if (run.MayHaveCommitted) writer.Receipts.Finish(call.Id, json);
+            long? txid = run.NeedsSync ? await SyncAsync(aborted).ConfigureAwait(false) : null;
+            if (baton is not null) _streams.Park(baton, stream);
+            stream = null;
+            return new SqlReply(json, txid);
+        }
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException)
+        {
+            bool hasEnded = e is OperationCanceledException || writer.IsEnding;
+            int status = hasEnded ? SqlCallException.NotWriter : SqlCallException.NotCommitted;
+            throw new SqlCallException(
+                run is { MayHaveCommitted: true } ? SqlCallException.Unknown : status, hasEnded ? "the writer is changing" : e.Message);
+        }
+        finally
+        {
+            if (stream is not null) writer.Receipts.Finish(call.Id, reply: default);
+            stream?.Dispose();
+            if (run is { MayHaveCommitted: true }) Interlocked.Decrement(ref _committing);
+        }
+    }
+
+    /// <summary>Call before the first commit of a call.</summary>
+    public void BeginCommits(Guid call)
+    {
+        Interlocked.Increment(ref _committing);
+        writer.Receipts.Begin(call);
+    }
+
+    /// <summary>Call after the lifetime has ended.</summary>
+    public void Dispose() => _streams.Dispose();
+
+    /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>
+    private async Task<long> SyncAsync(CancellationToken aborted)
+    {
+        var sync = writer.SyncAsync();
+        while (true)
+        {
+            long revision = writer.Head.Revision;
+            await ((Task)sync).WaitAsync(_limits.Wait, aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (sync.IsCompleted) return await sync.ConfigureAwait(false) ?? throw new OperationCanceledException();
+            aborted.ThrowIfCancellationRequested();
+            if (revision == writer.Head.Revision) throw new TimeoutException(writer.Problem ?? "the writer reaches no quorum");
+        }
+    }
+}

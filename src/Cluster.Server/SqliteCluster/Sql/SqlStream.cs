@@ -1,0 +1,73 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>What lasts between the calls of one client: a connection, its transaction, and stored SQL. One call at a time.</summary>
+/// <param name="giveBack">Takes the connection in the end.</param>
+internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTurn turn, Action giveBack) : IDisposable
+{
+    private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20;
+
+    private readonly Dictionary<int, string> _stored = [];
+    private int _storedLength;
+
+    public SqlUser User => user;
+
+    public SqlConnection Connection => IsClosed ? throw Closed() : connection;
+
+    public bool IsClosed { get; private set; }
+
+    public bool IsInTransaction => !IsClosed && !connection.IsAutocommit;
+
+    public bool HasTurn { get; private set; }
+
+    public bool IsReadOnlyTransaction { get; set; }
+
+    public long TransactionDeadline { get; private set; } = long.MaxValue;
+
+    public async ValueTask<bool> TryTakeTurnAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        HasTurn = await turn.TryTakeAsync(timeout, cancellation).ConfigureAwait(false);
+
+    public void ReleaseTurn()
+    {
+        if (HasTurn) turn.Release();
+        HasTurn = false;
+    }
+
+    /// <summary>Call after each statement.</summary>
+    public void FollowTransaction(TimeSpan limit)
+    {
+        if (IsInTransaction)
+        {
+            TransactionDeadline = Math.Min(TransactionDeadline, SqlLimits.After(limit));
+            return;
+        }
+
+        (TransactionDeadline, IsReadOnlyTransaction) = (long.MaxValue, false);
+        ReleaseTurn();
+    }
+
+    public void Store(int id, string sql)
+    {
+        if (_stored.Count == StoredTextsMax || _storedLength + sql.Length > StoredLengthMax)
+            throw new StatementException(SQLITE_TOOBIG, $"a stream stores {StoredTextsMax} texts with {StoredLengthMax} characters in all");
+        if (!_stored.TryAdd(id, sql)) throw new StatementException(SQLITE_ERROR, $"sql_id {id} is in use", "SQL_EXISTS");
+        _storedLength += sql.Length;
+    }
+
+    public void Forget(int id) => _storedLength -= _stored.Remove(id, out string? sql) ? sql.Length : 0;
+
+    public SqlText TextOf(string? sql, int? id) => new(
+        sql ?? _stored.GetValueOrDefault(id!.Value) ?? throw new StatementException(SQLITE_ERROR, $"no sql_id {id}", "SQL_NOT_FOUND"));
+
+    public void Dispose()
+    {
+        if (IsClosed) return;
+        IsClosed = true;
+        giveBack();
+        ReleaseTurn();
+    }
+
+    private static StatementException Closed() =>
+        new(SQLITE_ABORT, "the stream is closed, and its open transaction was rolled back", "STREAM_CLOSED");
+}

@@ -1,0 +1,22 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Node.SqliteCluster;
+
+/// <summary>One statement has failed. The other requests of its pipeline still run.</summary>
+internal sealed class StatementException(int extendedCode, string message, string? code = null) : Exception(message)
+{
+    private static readonly string[] Names =
+    [
+        "OK", "ERROR", "INTERNAL", "PERM", "ABORT", "BUSY", "LOCKED", "NOMEM", "READONLY", "INTERRUPT", "IOERR", "CORRUPT", "NOTFOUND",
+        "FULL", "CANTOPEN", "PROTOCOL", "EMPTY", "SCHEMA", "TOOBIG", "CONSTRAINT", "MISMATCH", "MISUSE", "NOLFS", "AUTH", "FORMAT", "RANGE",
+        "NOTADB",
+    ];
+
+    public int ExtendedCode => extendedCode;
+
+    public int PrimaryCode => extendedCode & 0xff;
+
+    public string Code => code ?? "SQLITE_" + (Names.ElementAtOrDefault(PrimaryCode) ?? "ERROR");
+
+    public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
+}

@@ -1,0 +1,212 @@
+using System.Text;
+using System.Text.Json;
+using Cluster.Actors.PageLogs;
+using Cluster.Node.SqliteCluster;
+using Cluster.Node.Tests.PageLogs;
+using Cluster.Node.Tests.Resp;
+using Xunit;
+using static Cluster.Node.Tests.SqliteCluster.Hrana;
+using static Cluster.Node.Tests.SqliteCluster.TestDatabase;
+
+namespace Cluster.Node.Tests.SqliteCluster;
+
+public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
+{
+    private const string Insert = "INSERT INTO t VALUES(1) RETURNING v", Count = "SELECT count(*) FROM t";
+
+    private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);
+    private static readonly SqlLimits Patient = SqlLimits.Default with { Wait = Patience, IdleTransaction = Patience };
+
+    private readonly LiveShards _shards = new(1);
+    private readonly TaskCompletionSource _resume = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ObservedKeys _keys = null!;
+    private TestDatabase? _node;
+    private DatabaseWriter _writer = null!;
+
+    private PageLog Log => DatabaseContext.LogOf(_shards.Backend.Router, "app");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
+    {
+        _resume.TrySetResult();
+        if (_node is not null) await _node.DisposeAsync();
+        await _shards.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Commits_wait_for_the_quorum_and_share_a_sync()
+    {
+        await StartAsync(Patient with { Streams = 8 });
+        long before = _writer.Head.Position;
+        var held = HoldWritesAsync(areCommitted: false);
+        Task<string>[] calls = [.. Enumerable.Range(0, 100).Select(i => RunAsync($"INSERT INTO t VALUES({i})"))];
+        await held;
+        await _node!.UntilAsync(() => Run(_writer.Path, Count) == "100");
+        Assert.DoesNotContain(calls, call => call.IsCompleted);
+        _resume.SetResult();
+        Assert.All(await Task.WhenAll(calls), Assert.Empty);
+        Assert.InRange(_writer.Head.Position - before, 1, 2);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_deposed_writer_reveals_nothing_and_the_log_shows_the_outcome(bool isCommitted)
+    {
+        await StartAsync(Patient);
+        var (before, id, held) = (_writer.Head, Guid.NewGuid(), HoldWritesAsync(isCommitted));
+        var write = CallAsync(Body(null, Insert, Close), id);
+        await held;
+        Task[] others = [RunAsync(Count), RunAsync(Insert), CallAsync(Body(null, "BEGIN", Count)), RunAsync("BEGIN IMMEDIATE", Count)];
+        await using var next = new TestDatabase(Log);
+        string path = (await next.TakeOverAsync()).Path;
+
+        Assert.Equal(SqlCallException.Unknown, await StatusAsync(write));
+        foreach (var other in others) Assert.Equal(SqlCallException.NotWriter, await StatusAsync(other));
+        var found = await LostReply.FindAsync(Log, before, id, Patience, default);
+        Assert.Equal(isCommitted ? "1" : null, found is null ? null : JsonElement.Parse(found.Json.Span).Summary());
+        Assert.Equal(isCommitted ? "1" : "0", Run(path, Count));
+    }
+
+    [Fact]
+    public async Task An_outcome_stays_unknown_while_the_lease_lasts_or_if_its_receipt_has_no_reply_or_is_trimmed()
+    {
+        await StartAsync(Patient);
+        var (before, large, absent) = (_writer.Head, Guid.NewGuid(), Guid.NewGuid());
+        await CallAsync(Body(null, Insert, "SELECT zeroblob(20000)", Close), large);
+        await AssertUnknownAsync(absent, Short);
+        using var next = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), before.Generation, default);
+        await AssertUnknownAsync(large, Patience);
+        Assert.Null(await LostReply.FindAsync(Log, before, absent, Patience, default));
+        await next!.TrimAsync(0, long.MaxValue);
+        await AssertUnknownAsync(absent, Patience);
+        Assert.Equal(1, await _keys.CountStoredAsync());
+
+        async Task AssertUnknownAsync(Guid call, TimeSpan patience) =>
+            Assert.Equal(SqlCallException.Unknown, await StatusAsync(LostReply.FindAsync(Log, before, call, patience, default)));
+    }
+
+    [Fact]
+    public async Task A_planned_move_lets_the_open_transaction_commit_and_turns_waiting_writers_away()
+    {
+        await StartAsync(Patient);
+        string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE", Insert))).Baton();
+        var waiting = RunAsync("INSERT INTO t VALUES(2)");
+        await using var next = new TestDatabase(Log, reachesOthers: true);
+        var takeover = next.TakeOverAsync();
+        await next.UntilAsync(() => _writer.IsReleasing);
+        Assert.Equal("", (await CallAsync(Body(baton, "COMMIT", "INSERT INTO t VALUES(3)"))).Summary());
+        Assert.Equal(SqlCallException.NotWriter, await StatusAsync(waiting));
+        Assert.Equal("1,3", Run((await takeover).Path, "SELECT group_concat(v) FROM t"));
+    }
+
+    [Fact]
+    public async Task An_abandoned_transaction_is_rolled_back_for_the_next_writer()
+    {
+        await StartAsync(Patient with { IdleTransaction = Short });
+        string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE", Insert))).Baton();
+        Assert.Equal("1", await RunAsync(Insert));
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(baton, "COMMIT"))));
+    }
+
+    [Fact]
+    public async Task A_statement_that_reaches_its_time_commits_nothing_and_ends_its_transaction()
+    {
+        const string write = Endless + "INSERT INTO t SELECT i FROM n WHERE i < 5";
+        await StartAsync(Patient with { Statement = Short });
+        Assert.Equal(
+            "STATEMENT_TIMEOUT STATEMENT_TIMEOUT STATEMENT_TIMEOUT STREAM_CLOSED",
+            await RunAsync(Endless + "SELECT max(i) FROM n", write, "BEGIN", write, Insert));
+        Assert.Equal("0", Run(_writer.Path, Count));
+    }
+
+    [Fact]
+    public async Task A_result_or_a_stream_beyond_its_limit_is_refused_and_commits_nothing()
+    {
+        const string write = "INSERT INTO t VALUES(1), (2), (3) RETURNING zeroblob(30000)";
+        await StartAsync(Patient with { ReplyBytes = 64 << 10, Streams = 1 });
+        Assert.Equal(
+            "RESPONSE_TOO_LARGE SQLITE_TOOBIG RESPONSE_TOO_LARGE RESPONSE_TOO_LARGE STREAM_CLOSED",
+            await RunAsync(Endless + "SELECT i FROM n", "SELECT randomblob(1e9)", write, "BEGIN", write, "COMMIT"));
+        Assert.Equal("0", (await CallAsync(Body(null, Count))).Summary());
+        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(RunAsync(Count)));
+    }
+
+    [Fact]
+    public async Task Writers_get_their_turns_in_order()
+    {
+        var turn = new WriteTurn();
+        Assert.True(await turn.TryTakeAsync(Patience, default));
+        Assert.False(await turn.TryTakeAsync(TimeSpan.Zero, default));
+        var waiting = new Queue<Task<bool>>(Enumerable.Range(0, 200).Select(_ => turn.TryTakeAsync(Patience, default).AsTask()));
+        while (waiting.Count > 0)
+        {
+            Assert.DoesNotContain(waiting, one => one.IsCompleted);
+            turn.Release();
+            Assert.True(await waiting.Dequeue());
+        }
+    }
+
+    [Fact]
+    public async Task A_creation_first_finishes_a_deletion_that_was_interrupted()
+    {
+        var (catalog, node) = (new DatabaseCatalog(Log.Keys), Guid.NewGuid());
+        await StartAsync(Patient);
+        Assert.False(await catalog.CreateAsync("app", Log, node, default));
+        var old = (await catalog.ReadAsync(local: false, default)).Databases["app"];
+        await catalog.MarkDeletedAsync("app", old, default);
+        Assert.True(await catalog.CreateAsync("app", Log, node, default));
+        await Assert.ThrowsAsync<SqlCallException>(() => RunAsync(Insert));
+        Assert.Equal(0, (await Log.ReadHeadAsync(default)).Bytes);
+
+        await catalog.MarkDeletedAsync("app", old, default);
+        Assert.NotNull((await catalog.ReadAsync(local: false, default)).IdOf("app"));
+    }
+
+    [Fact]
+    public void The_golden_note_and_catalog_are_read()
+    {
+        static byte[] Golden(string name) => File.ReadAllBytes(Repository.Path("tests", "fixtures", "sql-v1", name));
+        Assert.Equal("{}"u8.ToArray(), Receipts.Find(Golden("note"), new("00010203-0405-0607-0809-0a0b0c0d0e0f"))!.Value.Reply.ToArray());
+        Assert.Null(Receipts.Find(Golden("note"), Guid.Empty));
+        var catalog = DatabaseCatalog.Parse(Golden("catalog"));
+        Assert.Equal((3L, "0123456789abcdef", true), (catalog.Revision, catalog.IdOf("App"), catalog.IsDeleting("old")));
+    }
+
+    private static async Task<int> StatusAsync(Task call) => (await Assert.ThrowsAsync<SqlCallException>(() => call)).Status;
+
+    private async Task StartAsync(SqlLimits limits)
+    {
+        _keys = new ObservedKeys(_shards.Backend.Router);
+        _node = new TestDatabase(new PageLog(_keys, Log.Name), OnRequest with { Limits = limits });
+        _writer = await _node.TakeOverAsync();
+        Run(_writer.Path, "CREATE TABLE t(v UNIQUE)");
+        await _writer.SyncAsync();
+    }
+
+    /// <summary>Completes when the writer waits for the reply to an append.</summary>
+    private Task HoldWritesAsync(bool areCommitted)
+    {
+        var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _keys.OnWrite = async send =>
+        {
+            if (areCommitted) await send();
+            held.TrySetResult();
+            await _resume.Task;
+            return await send();
+        };
+        return held.Task.WaitAsync(Patience);
+    }
+
+    private async Task<string> RunAsync(params string[] requests) => (await CallAsync(Body(null, [.. requests, Close]))).Summary();
+
+    private async Task<JsonElement> CallAsync(string body, Guid? id = null)
+    {
+        using var memory = new MemoryLease(MemoryBudget.OfProcess);
+        var call = new SqlCall(id ?? Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body), IsCursor: false);
+        return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, default)).Json.Span);
+    }
+}

@@ -13,7 +13,8 @@ public class OperatorTests : BucketTest
     {
         var bucket = Open();
         bucket.Insert(Value(before));
-        Assert.Equal(Value(after), bucket.FindAndUpdate<BsonDocument>(new() { Omit = ["_id"] }, new BsonDocument(name, Value(operand)), true));
+        var update = new BsonDocument(name, Value(operand));
+        Assert.Equal(Value(after), bucket.FindAndUpdate<BsonDocument>(new() { Omit = ["_id"] }, update, returnNew: true));
 
         static BsonDocument Value(string json) => BsonDocument.Parse($"{{v: {json}}}");
     }

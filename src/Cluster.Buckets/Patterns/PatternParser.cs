@@ -128,18 +128,25 @@ internal sealed class PatternParser(string text, string options, int sizeLeft)
     {
         if (Rest is ['*' or '+' or '?', ..] || NearCounts.IsMatch(text, _at)) throw Refuse("this repeat is misplaced or not supported");
         if (Take(".")) return Has('s') ? new(isNegated: true) : new(isNegated: true, rune => rune == '\n');
+        RefusePosixClass();
         if (!Take("[")) return new(isNegated: false, ReadClass() ?? ReadRange(isInSet: false));
         bool isNegated = Take("^");
         var parts = new List<Predicate<int>>();
         do
         {
-            if (Rest is ['[', ':' or '.' or '=', ..]) throw Refuse(@"POSIX classes are not supported; for a bracket, write \[");
+            RefusePosixClass();
             var named = ReadClass();
             if (named is not null && Rest is ['-', not ']', ..]) throw Refuse("a range cannot begin with a class");
             parts.Add(named ?? ReadRange(isInSet: true));
         }
         while (!Take("]"));
         return new(isNegated, [.. parts]);
+    }
+
+    private void RefusePosixClass()
+    {
+        if (Rest is ['[', (':' or '.' or '=') and var mark, .. var rest] && rest.IndexOf(']') is > 0 and var end && rest[end - 1] == mark)
+            throw Refuse(@"POSIX classes are not supported; use a range or \p{L}");
     }
 
     private Predicate<int> ReadRange(bool isInSet)

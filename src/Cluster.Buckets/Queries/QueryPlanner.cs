@@ -6,7 +6,7 @@ namespace Cluster.Buckets;
 /// <param name="Trial">A scan in the requested order that is likely to reach the limit within <paramref name="TrialDocuments"/>.</param>
 internal readonly record struct ChosenPlan(IndexScan[] Scans, IndexScan? Trial = null, double TrialDocuments = 0);
 
-/// <summary>Chooses the scans with the fewest entries. It asks the trees themselves, so there are no statistics that could be stale.</summary>
+/// <summary>Chooses the scans with the fewest entries. It asks the trees themselves, so no statistics can be stale.</summary>
 internal static class QueryPlanner
 {
     private const string NoIndex = "$natural";

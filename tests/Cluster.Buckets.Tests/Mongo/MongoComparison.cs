@@ -4,7 +4,7 @@ namespace Cluster.Buckets.Tests;
 /// Runs cases on MongoDB and on buckets with the same documents. A case is a filter and, if both agree on its matches, a use of it.
 /// The buckets must always agree with each other.
 /// </summary>
-internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, MongoInputs next)
+internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, MongoInputs next, int seed)
 {
     public const string Same = "same", Different = "DIFFERENT";
 
@@ -17,7 +17,7 @@ internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, Mongo
     /// <summary>Returns the outcome.</summary>
     public string Run(BsonDocument filter)
     {
-        _input = JsonText.Of(filter, JsonForm.Exact);
+        _input = $"seed {seed}, {JsonText.Of(filter, JsonForm.Exact)}";
         var (ours, theirs) = Matches(filter);
         if (ours.Value is not BsonArray matches || !ours.IsSame(theirs)) return Judge("filter", ours, theirs, () => ExplainFilter(filter));
         return next.Pick(0, 0, 1, 1, 2, 3, 3, 3, 4, 4) switch
@@ -52,7 +52,7 @@ internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, Mongo
         let both = Matches(new(condition))
         let ours = both.Ours.Value!.AsBsonArray
         let theirs = both.Theirs.Value!.AsBsonArray
-        from document in ours.Except(theirs).Concat(theirs.Except(ours))
+        from document in ours.Concat(theirs).GroupBy(found => found[0]).Where(same => same.Count() == 1).Select(same => same.First())
         select MongoDifferences.OfCondition(condition.Name, condition.Value, document) ?? Unexplained(condition, document))
         .Order().FirstOrDefault();
 
@@ -67,7 +67,7 @@ internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, Mongo
         return Judge("sort", ours, theirs, () =>
         {
             var all = mongo.Find(new() { ["filter"] = filter, ["sort"] = order }).Value!.AsBsonArray;
-            var (a, b) = buckets[0].Find(query with { Offset = 0, Limit = null }).Zip(all).First(pair => pair.First != pair.Second);
+            var (a, b) = buckets[0].Find(query with { Offset = 0, Limit = null }).Zip(all).First(pair => pair.First[0] != pair.Second[0]);
             return order.Names.Max(path => MongoDifferences.OfSort(path, a, b)) ?? Unexplained(a, b);
         });
     }

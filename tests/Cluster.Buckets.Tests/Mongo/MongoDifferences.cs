@@ -42,7 +42,7 @@ internal static class MongoDifferences
                 from field in step.Value.AsBsonDocument
                 let a = new BsonArray(At(ours, field.Name.Split('.')))
                 let b = new BsonArray(At(theirs, field.Name.Split('.')))
-                where a != b
+                where !new Answer(a).IsSame(new(b))
                 select step.Name switch
                 {
                     "$min" or "$max" => OfOrder(a, b),
@@ -63,7 +63,7 @@ internal static class MongoDifferences
             {
                 if (char.IsDigit(names[i][0]) && (seesNull || array.Any(item => item.IsBsonArray || At(item, [names[i]]).Any())))
                     return Positions;
-                if (seesNull && (array.Count == 0 || !array.All(item => item.IsBsonDocument))) return WithoutDocuments;
+                if (seesNull && !array.Any(item => item.IsBsonDocument)) return WithoutDocuments;
             }
         }
 

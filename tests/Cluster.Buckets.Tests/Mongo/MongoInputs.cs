@@ -139,5 +139,6 @@ internal sealed class MongoInputs(Random random, int oddPercent)
     private BsonValue Number() =>
         Pick<BsonValue>(random.Next(-1, 4), random.Next(3), (long)random.Next(3), random.Next(-2, 6) / 2.0, random.Next(5) * 0.50m);
 
-    private List<T> Some<T>(int least, int most, Func<T> next) => [.. Enumerable.Range(0, random.Next(least, most + 1)).Select(_ => next())];
+    private List<T> Some<T>(int least, int most, Func<T> next) =>
+        [.. Enumerable.Range(0, random.Next(least, most + 1)).Select(_ => next())];
 }

@@ -8,20 +8,21 @@ public class MongoTests(ITestOutputHelper output) : BucketTest
     private const int CasesPerSeed = 40;
 
     private static readonly int Cases = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_MONGO_CASES") ?? "4000");
+    private static readonly int FirstSeed = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_MONGO_SEED") ?? "0");
 
     [Fact]
     public void Random_filters_and_updates_differ_from_MongoDB_only_as_documented_with_and_without_indexes()
     {
         using var mongo = new MongoServer(PathOf("mongo"));
-        var options = Manual with { ChangeBytes = 0 };
-        Bucket[] buckets = [Open("plain", options), Open("old", options with { NewIndexes = () => KeyVersion.First }), Open("new", options)];
+        var lean = Manual with { ChangeBytes = 0 };
+        Bucket[] buckets = [Open("plain", lean), Open("old", lean with { NewIndexes = () => KeyVersion.First }), Open("new", lean)];
         var outcomes = new List<string>();
         int indexed = 0;
-        for (int seed = 0; outcomes.Count < Cases; seed++)
+        for (int seed = FirstSeed; outcomes.Count < Cases; seed++)
         {
             var next = new MongoInputs(new Random(seed), oddPercent: seed % 4 * 5);
             Load(mongo, buckets, next);
-            var comparison = new MongoComparison(mongo, buckets, next);
+            var comparison = new MongoComparison(mongo, buckets, next, seed);
             for (int i = 0; i < CasesPerSeed; i++)
             {
                 var filter = next.Filter();

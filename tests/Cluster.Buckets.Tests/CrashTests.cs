@@ -28,6 +28,10 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
         CrashEverywhere(durability, (bucket, step) => Steps[step](bucket));
 
     [Fact]
+    public void A_crash_under_the_rules_of_Windows_leaves_a_committed_state_too() =>
+        WindowsRules.Run(() => CrashEverywhere(Durability.All, (bucket, step) => Steps[step](bucket)));
+
+    [Fact]
     public void A_crash_while_batches_are_applied_leaves_a_state_of_the_primary_and_catches_up()
     {
         using var primary = On(new SimulatedFileLayer());
@@ -129,7 +133,7 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
     }
 
     private static Bucket On(SimulatedFileLayer disk, Durability durability = Durability.All) =>
-        Bucket.Open("/b", Tiny with { Files = disk, Durability = durability });
+        Bucket.Open("/b", Tiny with { Files = WindowsRules.Over(disk), Durability = durability });
 
     private static string Content(Bucket bucket) =>
         $"{bucket.Status.Indexes.Count} {bucket.Status.LastChange} {string.Concat(bucket.Find<string>())}";

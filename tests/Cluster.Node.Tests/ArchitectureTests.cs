@@ -38,7 +38,19 @@ public class ArchitectureTests
     public void Storage_knows_neither_Akka_nor_Redis()
     {
         foreach (string file in Repository.Sources("src", "Cluster.Storage"))
-            Refuse(file, @"\bAkka\b|\bRESP\b|\bRedis\b|\bSystem\.Net\b");
+            Refuse(file, @"\bAkka\b|\bRESP\b|\bRedis\b" + (IsInSeam(file) ? "" : @"|\bSystem\.Net\b"));
+    }
+
+    [Fact]
+    public void Only_the_platform_seam_calls_the_operating_system()
+    {
+        foreach (string file in Repository.Sources("src").Where(file => !IsInSeam(file)))
+        {
+            Refuse(file, @"""(libc|kernel32)\b|""/(proc|sys)/|\b(Libc|Unix|Kernel32|Linux[A-Z]\w+)\.[A-Z]|\bPosix(FileLayer|DataFile)\b"
+                + @"|new Epoll\b|RawSocketOption|GetMainProgramHandle|\bIsLinux\(");
+            bool bindsOwnLibrary = Path.GetFileName(file) == "LuaNative.cs" || File.ReadAllText(file).Contains("sqlite3_");
+            if (!bindsOwnLibrary) Refuse(file, @"\b(LibraryImport|DllImport|NativeLibrary)\b");
+        }
     }
 
     [Fact]
@@ -61,6 +73,9 @@ public class ArchitectureTests
             use.Used.Namespace?.Split('.') is ["Akka", ..] or ["Cluster", "Storage", ..] && !shared.Contains(use.Used.Name),
             $"{use.User} uses {use.Used}"));
     }
+
+    private static bool IsInSeam(string file) =>
+        Path.GetFullPath(file).StartsWith(Repository.Path("src", "Cluster.Storage", "Platform"), StringComparison.Ordinal);
 
     private static void Refuse(string file, string pattern)
     {

@@ -32,7 +32,8 @@ public sealed class ObjectContent
 
     /// <summary>A file with a known length and hash. The file must not change.</summary>
     public static ObjectContent FromFile(string path, long length, ReadOnlyMemory<byte> sha256) =>
-        new(length, sha256.ToArray(), () => new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 1));
+        new(length, sha256.ToArray(), () =>
+            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, bufferSize: 1));
 
     /// <summary>Opens a new seekable stream at the start of the content.</summary>
     public Stream Open() => _open();

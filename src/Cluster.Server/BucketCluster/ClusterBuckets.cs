@@ -8,6 +8,7 @@ using Cluster.Node.Http;
 using Cluster.Node.PageLogs;
 using Cluster.Node.Resp;
 using Cluster.Storage;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 using MongoDB.Bson;
 
@@ -84,7 +85,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     /// <summary>Removes the copy of a bucket that was deleted while this node did not follow it.</summary>
     public Task DiscardDeletedAsync(string name, PageLogHead head) =>
-        BucketCopy.IsObsolete(Path.Combine(_folder, name), head)
+        BucketCopy.IsObsolete(CopyFolder(name), head)
             ? UseAsync(name, bucket => bucket.DiscardIfObsoleteAsync())
             : Task.CompletedTask;
 
@@ -144,8 +145,10 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     private PageLog LogOf(string name) => new(Router, PageLogName.ShardOf(Router, name), BucketLog.NameOf(name));
 
+    private string CopyFolder(string name) => Path.Combine(_folder, FileNames.Encode(name));
+
     private ClusterBucket Create(string name) => new(new BucketContext(
-        LogOf(name), _resp.NodeId, Path.Combine(_folder, name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+        LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
         AllowsExactKeys = () => _resp.Topology.Level >= FeatureLevels.PeerRequests,
     });
@@ -181,8 +184,16 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             {
                 foreach (var copy in Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [])
                 {
-                    if (PageLogName.IsValid(copy.Name))
-                        await DiscardDeletedAsync(copy.Name, await ReadHeadAsync(copy.Name).ConfigureAwait(false)).ConfigureAwait(false);
+                    string name = FileNames.Decode(copy.Name);
+                    if (!PageLogName.IsValid(name)) continue;
+                    if (copy.Name == name && FileNames.Encode(name) != name)
+                    {
+                        // Earlier releases gave no folder a suffix.
+                        if (Directory.Exists(CopyFolder(name))) copy.Delete(recursive: true);
+                        else copy.MoveTo(CopyFolder(name));
+                    }
+
+                    await DiscardDeletedAsync(name, await ReadHeadAsync(name).ConfigureAwait(false)).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is PageLogException or OperationCanceledException)

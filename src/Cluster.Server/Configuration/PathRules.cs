@@ -15,7 +15,7 @@ internal static class PathRules
         foreach (string key in Keys)
         {
             string path = reader.Text(key);
-            if (path is "~" or ['~', '/', ..])
+            if (path is "~" or ['~', '/' or '\\', ..])
                 reader.Warnings.Add($"{key} names a folder '~' in the working directory; write out the path of the home directory");
             if (!path.Any(char.IsControl)) continue;
             // An existing folder with such a name may hold data.

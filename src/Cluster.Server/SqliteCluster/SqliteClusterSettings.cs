@@ -20,6 +20,8 @@ public sealed record SqliteClusterSettings(
         foreach (string name in names)
             if (!PageLogName.IsValid(name) || !seen.Add(name))
                 throw new SettingsException($"{key}: expected {expected}, got {Definition.Quote(name)}");
+        if (names.Select(Storage.Files.FileNames.Problem).OfType<string>().FirstOrDefault() is { } problem)
+            throw new SettingsException($"{key}: {problem}");
         return new SqliteClusterSettings(
             names,
             reader.Text("cluster.sqlite.dir"),

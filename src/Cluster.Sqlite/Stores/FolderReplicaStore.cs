@@ -59,7 +59,7 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
     protected override string FolderOf(int level) => $"ltx/{level}/";
 
     protected override Stream OpenObject(string name, CancellationToken cancellation) => FolderObjectStore.Guard("open", name,
-        () => new FileStream(_files.OpenHandle(Path.Combine(Address, name), FileMode.Open, FileAccess.Read), FileAccess.Read, bufferSize: 0));
+        () => new FileStream(_files.OpenHandle(Path.Combine(Address, name), FileMode.Open, FileAccess.Read), FileAccess.Read, 0));
 
     protected override Task<(bool Written, long Bytes)> PutAsync(
         LtxFileInfo file, Action<Stream> write, bool replace, CancellationToken cancellation) => RunAsync("write", () =>

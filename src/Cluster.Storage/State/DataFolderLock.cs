@@ -34,7 +34,7 @@ public sealed class DataFolderLock : IDisposable
         {
             if (!files.TryLock(handle, folder))
                 throw new DataFolderInUseException(folder, ReadPid(pidPath));
-            ReopeningFileLayer.DeleteLeftovers(folder);
+            ReopeningFileLayer.DeleteLeftovers(files, FileErrors.Run("list", folder, () => Directory.GetFileSystemEntries(folder)));
             WritePid(files, pidPath);
             return new DataFolderLock(handle, pidPath);
         }

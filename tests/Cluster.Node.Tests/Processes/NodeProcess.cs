@@ -44,7 +44,10 @@ internal sealed partial class NodeProcess : IDisposable
     /// <summary>A node whose allocations fail above that many bytes, as in a container.</summary>
     public static NodeProcess StartSmallNode(string folder, long heapBytes) => Start(["node", "--data", folder, .. FreePorts], heapBytes);
 
-    private static NodeProcess Start(string[] arguments, long heapBytes)
+    public static NodeProcess StartWithVariables(string folder, params (string, string)[] variables) =>
+        Start(["node", "--data", folder, .. FreePorts], heapBytes: 0, variables);
+
+    private static NodeProcess Start(string[] arguments, long heapBytes, params (string, string)[] variables)
     {
         var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Cluster.Node"))
         {
@@ -53,6 +56,7 @@ internal sealed partial class NodeProcess : IDisposable
             UseShellExecute = false,
         };
         if (heapBytes > 0) start.Environment["DOTNET_GCHeapHardLimit"] = $"{heapBytes:X}";
+        foreach (var (name, value) in variables) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
         return new NodeProcess(Process.Start(start)!);
     }

@@ -304,7 +304,7 @@ internal sealed class StoreHarness : IDisposable, ILogListener
             BufferBytes = _segmentBytes / 2,
             Environment = new StorageEnvironment
             {
-                Files = _files,
+                Files = WindowsRules.Over(_files),
                 Scheduler = _scheduler,
                 Time = _time,
                 RandomId = () => unchecked((ulong)_random.NextInt64()),

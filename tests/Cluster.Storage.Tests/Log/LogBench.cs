@@ -75,11 +75,11 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
     public StorageEnvironment Environment => new()
     {
-        Files = Files,
+        Files = WindowsRules.Over(Files),
         Scheduler = Scheduler,
         Time = Time,
         RandomId = () => (ulong)_random.NextInt64(1, long.MaxValue),
-        BootId = BootId,
+        BootId = WindowsRules.Apply ? Guid.Empty : BootId,
         Events = Events,
         CrashPoints = CrashPoints,
         Space = Space,
@@ -117,6 +117,10 @@ internal sealed class LogBench : ILogListener, IRecordReplay
     {
         var files = powerLoss ? Files.AfterPowerLoss(new Random(seed)) : Files.AfterProcessDeath();
         Bury();
+
+        // A node does this when it locks its data folder.
+        if (WindowsRules.Apply)
+            ReopeningFileLayer.DeleteLeftovers(files, files.ListFolders(Root).Union(files.ListFiles(Root)).Select(at => $"{Root}/{at}"));
         return new LogBench(seed, files, Time)
         {
             SegmentBytes = SegmentBytes,

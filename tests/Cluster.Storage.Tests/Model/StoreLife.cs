@@ -123,7 +123,7 @@ internal sealed partial class StoreLife : ILogListener, IDisposable
 
     private StorageEnvironment Environment => new()
     {
-        Files = _lie == DiskLie.None ? _files : new LyingFileLayer(_files, _lie),
+        Files = _lie == DiskLie.None ? WindowsRules.Over(_files) : new LyingFileLayer(_files, _lie),
         Scheduler = _scheduler,
         Time = _time,
         RandomId = () => (ulong)_ids.NextInt64(1, long.MaxValue),

@@ -139,6 +139,10 @@ public sealed class SimulatedFileLayer : IFileLayer
 
     public long FreeBytes(string folder) => FreeSpace;
 
+    internal void SyncName(string path) => FolderOf(path, out var name).Sync(name);
+
+    internal IEnumerable<string> NamesBeside(string path) => FolderOf(path, out _).Entries.Select(entry => entry.Key);
+
     private SimulatedFile FileAt(string path) => (SimulatedFile)FolderOf(path, out var name).Find(name)!;
 
     private SimulatedFolder FolderOf(string path, out string name)

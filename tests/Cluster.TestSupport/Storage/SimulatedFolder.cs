@@ -38,6 +38,24 @@ internal sealed class SimulatedFolder
         _pending.Clear();
     }
 
+    /// <summary>Makes only the changes of this name durable, with those of the names that it was renamed from.</summary>
+    public void Sync(string name)
+    {
+        HashSet<string?> names = [name];
+        var changes = new Stack<Change>();
+        for (var i = _pending.Count - 1; i >= 0; i--)
+        {
+            if (!names.Contains(_pending[i].Name))
+                continue;
+            names.Add(_pending[i].AlsoRemoved);
+            changes.Push(_pending[i]);
+            _pending.RemoveAt(i);
+        }
+
+        foreach (var change in changes)
+            Apply(_durable, change);
+    }
+
     public SimulatedFolder Fork() => Fork([]);
 
     public SimulatedFolder AfterCrash(Random random, CrashReport report)

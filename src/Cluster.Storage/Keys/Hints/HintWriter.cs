@@ -72,6 +72,7 @@ internal sealed class HintWriter : IDisposable
         (header with { BlockBytes = _blockBytes, Blocks = _blocks, Entries = _entries }).Write(bytes);
         _file.Write(0, bytes);
         _crashPoints.Reached("hint.written");
+        _file.Dispose();
         _files.Rename(_path + State.StateFile.TemporarySuffix, _path);
         _crashPoints.Reached("hint.renamed");
     }

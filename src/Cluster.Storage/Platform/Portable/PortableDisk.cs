@@ -14,7 +14,7 @@ internal sealed class PortableDisk : IFileLayer
         {
             // A mere reader does not keep another process from deleting the file.
             var share = access == FileAccess.Read ? FileShare.ReadWrite | FileShare.Delete : FileShare.ReadWrite;
-            return Patiently(() => FileErrors.Run("open", path, () => File.OpenHandle(path, mode, access, share)));
+            return Patiently(() => FileErrors.Run("open", path, () => File.OpenHandle(Checked(path), mode, access, share)));
         }
 
         if (mode == FileMode.Open || (mode == FileMode.OpenOrCreate && File.Exists(path)))
@@ -37,14 +37,14 @@ internal sealed class PortableDisk : IFileLayer
     }
 
     public static bool TryLink(string from, string to) =>
-        OperatingSystem.IsWindows() ? Patiently(() => Kernel32.Move(from, to, replace: false)) : Unix.TryLink(from, to);
+        OperatingSystem.IsWindows() ? Patiently(() => Kernel32.Move(from, Checked(to), replace: false)) : Unix.TryLink(from, to);
 
     public IDataFile Open(string path, FileOpening opening) =>
         new PortableDataFile(OpenHandle(path, opening.Mode(), opening.Access()), path);
 
     public bool FileExists(string path) => FolderEntries.FileExists(path);
 
-    public bool FolderExists(string path) => FolderEntries.FolderExists(path);
+    public bool FolderExists(string path) => FolderEntries.FolderExists(Checked(path));
 
     public long FileLength(string path) => FolderEntries.FileLength(path);
 
@@ -59,7 +59,7 @@ internal sealed class PortableDisk : IFileLayer
     public void Rename(string from, string to)
     {
         if (!OperatingSystem.IsWindows()) Unix.Rename(from, to);
-        else if (!Patiently(() => Kernel32.Move(from, to, replace: !Directory.Exists(from))))
+        else if (!Patiently(() => Kernel32.Move(from, Checked(to), replace: !Directory.Exists(from))))
             throw FileErrors.Of("rename", from, Kernel32.AlreadyExists);
     }
 
@@ -82,6 +82,11 @@ internal sealed class PortableDisk : IFileLayer
     }
 
     public long FreeBytes(string folder) => OperatingSystem.IsWindows() ? Kernel32.FreeBytes(folder) : FolderEntries.FreeBytes(folder);
+
+    /// <summary>Windows would write "nul" to a device, and "a:b" to a hidden stream of another file.</summary>
+    private static string Checked(string path) => FileNames.Problem(Path.GetFileName(path)) is { } problem
+        ? throw new StorageFailedException(StorageFailure.BadPath, "open", path, 0, new ArgumentException(problem))
+        : path;
 
     /// <summary>On Windows a virus scanner, an indexer or another node may have a file open for a moment.</summary>
     private static T Patiently<T>(Func<T> call)

@@ -20,7 +20,7 @@ internal sealed class PortableFileLayer() : ReopeningFileLayer(new PortableDisk(
 
     public bool TryLink(string from, string to) => PortableDisk.TryLink(from, to);
 
-    /// <summary>On Unix a rename could replace the empty folder that another process has just created, and a folder can be synced.</summary>
+    /// <summary>On Unix a rename could replace the empty folder that another process has just created.</summary>
     public override void CreateChildFolder(string path)
     {
         if (OperatingSystem.IsWindows()) base.CreateChildFolder(path);

@@ -1,3 +1,5 @@
+using Cluster.Storage.State;
+
 namespace Cluster.Storage.Files;
 
 /// <summary>A file of a <see cref="ReopeningFileLayer"/>, which closes its handle between two calls to change its place.</summary>
@@ -37,8 +39,9 @@ internal sealed class ReopeningFile(ReopeningFileLayer layer, IFileLayer disk, s
         {
             (_file, IsInUse) = (disk.Open(path, opening), true);
 
-            // This makes the name durable.
-            if (opening is FileOpening.Create or FileOpening.Replace) _file.Sync();
+            // This makes the name durable. A temporary one matters only after its own sync or rename.
+            if (opening is FileOpening.Create or FileOpening.Replace && !path.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal))
+                _file.Sync();
         }
         catch (StorageFailedException error) when (IsInUse)
         {

@@ -1,3 +1,4 @@
+using System.IO.Enumeration;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Files;
@@ -27,10 +28,11 @@ internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
     private readonly List<string> _asides = [];
 
     /// <summary>Deletes what a crash has left in a folder that no process uses, perhaps on another platform.</summary>
-    public static void DeleteLeftovers(string folder)
+    public static void DeleteLeftovers(IFileLayer files, IEnumerable<string> entries)
     {
-        foreach (var path in FileErrors.Run("list", folder, () => Directory.GetFileSystemEntries(folder, AsidePrefix + "*")))
-            Discard(Platform.Files, path);
+        var pattern = AsidePrefix + new string('?', 32) + StateFile.TemporarySuffix;
+        foreach (var path in entries.Where(path => FileSystemName.MatchesSimpleExpression(pattern, Path.GetFileName(path))))
+            Discard(files, path);
     }
 
     public IDataFile Open(string path, FileOpening opening)
@@ -88,7 +90,7 @@ internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
         {
             Discard(disk, aside);
             if (!FolderExists(path))
-                throw new StorageFailedException(error.Failure, "create folder", path, error.Errno);
+                throw new StorageFailedException(error.Failure, "create folder", path, error.Errno, error.InnerException);
         }
     }
 
@@ -147,8 +149,14 @@ internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
         {
             try
             {
-                if (exists(path)) Move(path, aside, keepsWrites: false);
-                else aside = path;
+                if (!exists(path))
+                {
+                    // The disk reports an entry of the other kind.
+                    delete(path);
+                    return;
+                }
+
+                Move(path, aside, keepsWrites: false);
             }
             catch (StorageFailedException error) when (error.Failure == StorageFailure.Missing)
             {
@@ -156,10 +164,14 @@ internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
                 return;
             }
 
-            // Without such an entry, the disk decides whether that is an error.
-            if (aside == path || OpenWithin(aside).Length == 0) delete(aside);
-            else _asides.Add(aside);
+            if (OpenWithin(aside).Length > 0)
+            {
+                _asides.Add(aside);
+                return;
+            }
         }
+
+        delete(aside);
     }
 
     private void Move(string from, string to, bool keepsWrites)

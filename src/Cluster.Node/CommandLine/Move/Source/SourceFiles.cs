@@ -93,7 +93,7 @@ internal sealed class SourceFiles : IDisposable
             var words = parser.Parse(bytes) == ParseStatus.Command ? parser.Arguments.ToArray() : [];
             var fields = words.Select(word => Encoding.UTF8.GetString(bytes, word.Start, word.Length))
                 .Chunk(2).ToLookup(pair => pair[0], pair => pair[^1]);
-            if (fields["file"].FirstOrDefault() is not { } name || name.Contains('/')
+            if (fields["file"].FirstOrDefault() is not { } name || Path.GetFileName(name) != name
                 || fields["type"].FirstOrDefault() is not (("b" or "i" or "h") and var type))
             {
                 throw new IOException($"the manifest's line {MoveException.Quote(Encoding.UTF8.GetBytes(line))} is malformed");

@@ -72,8 +72,9 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         var (first, last, from, to) = (Lsn.None, Lsn.None, 0, bytes.Length);
         if (Array.Find(store.Log.Segments, segment => segment.Path == path) is { } segment)
         {
-            // Damage after the stored synced LSN looks like a torn write (docs/known-faults.md).
-            var synced = Lsn.Min(ShardStateFile.Peek(files, folder).Synced, store.CommitLsn);
+            // Damage after the stored synced LSN looks like a torn write (docs/known-faults.md). A failed sync stores nothing.
+            var stored = store.Log.Failure is null ? files : files.AfterPowerLoss(new Random(0));
+            var synced = Lsn.Min(ShardStateFile.Peek(stored, folder).Synced, store.CommitLsn);
             (first, last, to) = (segment.First, segment.First - 1, SegmentHeader.Bytes);
             while (to < bytes.Length && BatchHeader.TryRead(bytes.AsSpan(to), out var batch) && batch.Last <= synced
                 && batch.First == last.Next)

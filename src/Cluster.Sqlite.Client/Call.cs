@@ -1,0 +1,34 @@
+using System.Diagnostics;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// One call of the application, with its time limit. Both forms of a method share their code: unless <see cref="IsAsync"/> is set, each
+/// step blocks, and the task that results has ended.
+/// </summary>
+/// <param name="timeoutSeconds">0 is no limit.</param>
+internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken cancellation = default)
+{
+    // With the default limits, a node gives up waiting just after the call would. Its reply is definite, and a timeout here is not.
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+
+    private readonly long _start = Stopwatch.GetTimestamp();
+    private int _pauseMillis;
+
+    public bool IsAsync => isAsync;
+
+    public CancellationToken Cancellation => cancellation;
+
+    public bool HasTime => timeoutSeconds == 0 || Stopwatch.GetElapsedTime(_start).TotalSeconds < timeoutSeconds;
+
+    public TimeSpan ReplyTimeout =>
+        timeoutSeconds is 0 or > int.MaxValue / 1000 ? Timeout.InfiniteTimeSpan : TimeSpan.FromSeconds(timeoutSeconds) + Grace;
+
+    /// <summary>Before another attempt. The first pause is empty.</summary>
+    public async Task PauseAsync()
+    {
+        if (isAsync) await Task.Delay(_pauseMillis, cancellation).ConfigureAwait(false);
+        else Thread.Sleep(_pauseMillis);
+        _pauseMillis = Math.Clamp(_pauseMillis * 2, 10, 500);
+    }
+}

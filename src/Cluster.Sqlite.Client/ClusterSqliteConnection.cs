@@ -1,0 +1,118 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// A connection to a SQLite database in a cluster, such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.
+/// Opening it contacts no node, and it outlives failovers. One thread uses it at a time.
+/// </summary>
+public sealed class ClusterSqliteConnection : DbConnection
+{
+    private string _connectionString = "";
+    private RemoteDatabase? _database;
+    private Session? _session;
+    private int? _defaultTimeout;
+
+    public ClusterSqliteConnection()
+    {
+    }
+
+    public ClusterSqliteConnection(string? connectionString) => ConnectionString = connectionString;
+
+    [AllowNull]
+    public override string ConnectionString
+    {
+        get => _connectionString;
+        set
+        {
+            if (_session is not null) throw new InvalidOperationException("Close the connection before changing its connection string.");
+            _database = string.IsNullOrEmpty(value) ? null : RemoteDatabase.Of(value);
+            _connectionString = value ?? "";
+        }
+    }
+
+    /// <summary>In seconds, for commands and for the steps of a transaction. 0 is no limit.</summary>
+    public int DefaultTimeout
+    {
+        get => _defaultTimeout ?? _database?.Settings.TimeoutSeconds ?? ConnectionSettings.DefaultTimeoutSeconds;
+        set => _defaultTimeout = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(value));
+    }
+
+    public override string Database => _database?.Settings.Database ?? "";
+
+    public override string DataSource => string.Join(',', _database?.Settings.Nodes.Select(node => node.Authority) ?? []);
+
+    /// <summary>Asks the cluster for the version of its SQLite.</summary>
+    public override string ServerVersion =>
+        (string)RunAsync("SELECT sqlite_version() FROM pragma_user_version", isAsync: false).GetAwaiter().GetResult()[0].Rows[0][0];
+
+    public override ConnectionState State => _session is null ? ConnectionState.Closed : ConnectionState.Open;
+
+    internal RemoteDatabase Remote => _database ?? throw new InvalidOperationException("The connection has no connection string.");
+
+    internal Session Session => _session ?? throw new InvalidOperationException("The connection is not open.");
+
+    internal ClusterSqliteTransaction? Transaction { get; set; }
+
+    /// <summary>Also in one that was begun with SQL.</summary>
+    internal bool IsInTransaction => Transaction is not null || _session is { IsInTransaction: true };
+
+    protected override DbProviderFactory DbProviderFactory => ClusterSqliteFactory.Instance;
+
+    public override void Open()
+    {
+        if (_session is not null) return;
+        _session = new(Remote);
+        OnStateChange(new(ConnectionState.Closed, ConnectionState.Open));
+    }
+
+    /// <summary>Rolls an open transaction back, without waiting.</summary>
+    public override void Close()
+    {
+        if (_session is null) return;
+        _session.Dispose();
+        (_session, Transaction) = (null, null);
+        OnStateChange(new(ConnectionState.Open, ConnectionState.Closed));
+    }
+
+    public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("Use a connection for each database.");
+
+    public new ClusterSqliteCommand CreateCommand() => new(null, this, Transaction);
+
+    /// <param name="deferred">Takes the write lock only at the first write, which fails if another has committed since a read.</param>
+    public DbTransaction BeginTransaction(bool deferred) =>
+        BeginAsync(IsolationLevel.Unspecified, deferred, isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="BeginTransaction(bool)"/>
+    public ValueTask<DbTransaction> BeginTransactionAsync(bool deferred, CancellationToken cancellationToken = default) =>
+        new(BeginAsync(IsolationLevel.Unspecified, deferred, isAsync: true, cancellationToken));
+
+    internal Task<List<StatementResult>> RunAsync(string sql, bool isAsync, CancellationToken cancellation = default) =>
+        Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, DefaultTimeout, cancellation));
+
+    protected override DbCommand CreateDbCommand() => CreateCommand();
+
+    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
+        BeginAsync(isolationLevel, deferred: false, isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
+
+    protected override ValueTask<DbTransaction> BeginDbTransactionAsync(
+        IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
+        new(BeginAsync(isolationLevel, deferred: false, isAsync: true, cancellationToken));
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing) Close();
+        base.Dispose(disposing);
+    }
+
+    private async Task<DbTransaction> BeginAsync(IsolationLevel level, bool deferred, bool isAsync, CancellationToken cancellation)
+    {
+        if (level is IsolationLevel.Chaos or IsolationLevel.Snapshot) throw new ArgumentException($"SQLite lacks the level {level}.");
+        if (Transaction is not null) throw new InvalidOperationException("The connection has a transaction already. Use a savepoint.");
+        string sql = deferred || level == IsolationLevel.ReadUncommitted ? "BEGIN" : "BEGIN IMMEDIATE";
+        await RunAsync(sql, isAsync, cancellation).ConfigureAwait(false);
+        return Transaction = new(this);
+    }
+}

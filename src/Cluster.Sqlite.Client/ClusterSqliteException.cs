@@ -1,0 +1,30 @@
+using Microsoft.Data.Sqlite;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>An error of SQLite, with its usual codes, or a failure of the cluster.</summary>
+public sealed class ClusterSqliteException : SqliteException
+{
+    internal ClusterSqliteException(string message, int extendedCode, bool isTransient = false)
+        : base(message, extendedCode & 0xff, extendedCode) => IsTransient = isTransient;
+
+    /// <summary>Nothing was committed, and the cause may pass. Repeat the command, or its whole transaction.</summary>
+    public override bool IsTransient { get; }
+
+    /// <summary>The work, or a part of it, may have been committed. Repeating it could apply it twice.</summary>
+    public bool IsOutcomeUnknown { get; private init; }
+
+    internal bool IsMissingDatabase { get; private init; }
+
+    internal static ClusterSqliteException NotCommitted(string cause) => new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true);
+
+    internal static ClusterSqliteException Unknown(string cause) =>
+        new($"The outcome is unknown: {cause}", SQLITE_IOERR) { IsOutcomeUnknown = true };
+
+    internal static ClusterSqliteException Missing(string name) =>
+        new($"The cluster has no database {name}. Create it, or add Create=true to the connection string.", SQLITE_CANTOPEN)
+        {
+            IsMissingDatabase = true,
+        };
+}

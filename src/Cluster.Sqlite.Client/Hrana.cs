@@ -1,0 +1,150 @@
+using System.Buffers;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+internal sealed record Column(string Name, string? DeclaredType);
+
+/// <param name="Changes">Null for a query.</param>
+internal sealed record StatementResult(Column[] Columns, List<object[]> Rows, long? Changes, bool IsLocal = false);
+
+/// <summary>A committed state. A database that is deleted and created again has a new id, and counts anew.</summary>
+internal sealed record Position(string DatabaseId, long Txid);
+
+/// <param name="Results">Of the statements before the one that failed.</param>
+internal sealed record PipelineReply(
+    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction);
+
+/// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
+internal static class Hrana
+{
+    public static ReadOnlyMemory<byte> Write(string? baton, Statement[] statements, bool closes)
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        json.WriteStartObject();
+        json.WriteString("baton", baton);
+        json.WriteStartArray("requests");
+        if (statements.Length > 0)
+        {
+            json.WriteStartObject();
+            json.WriteString("type", "batch");
+            json.WriteStartObject("batch");
+            json.WriteStartArray("steps");
+            for (int step = 0; step < statements.Length; step++) WriteStep(json, statements[step], step);
+            json.WriteEndArray();
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+
+        json.WriteRawValue(closes ? """{"type":"close"}"""u8 : """{"type":"get_autocommit"}"""u8);
+        json.WriteEndArray();
+        json.WriteEndObject();
+        json.Flush();
+        return buffer.WrittenMemory;
+    }
+
+    public static PipelineReply Read(JsonElement reply)
+    {
+        var results = new List<StatementResult>();
+        ClusterSqliteException? error = null;
+        bool isInTransaction = false;
+        foreach (var item in reply.GetProperty("results").EnumerateArray())
+        {
+            if (!item.TryGetProperty("response", out var response))
+            {
+                error ??= ReadError(item.GetProperty("error"));
+            }
+            else if (response.TryGetProperty("result", out var batch))
+            {
+                results.AddRange(batch.GetProperty("step_results").EnumerateArray().TakeWhile(IsSet).Select(ReadResult));
+                error = batch.GetProperty("step_errors").EnumerateArray().Where(IsSet).Select(ReadError).FirstOrDefault();
+            }
+            else if (response.TryGetProperty("is_autocommit", out var isAutocommit))
+            {
+                isInTransaction = !isAutocommit.GetBoolean();
+            }
+        }
+
+        var txid = reply.GetProperty("txid");
+        var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64()) : null;
+        return new(reply.Text("baton"), position, results, error, isInTransaction);
+    }
+
+    public static string? Text(this JsonElement parent, string name) =>
+        parent.TryGetProperty(name, out var value) ? value.GetString() : null;
+
+    private static void WriteStep(Utf8JsonWriter json, Statement statement, int step)
+    {
+        json.WriteStartObject();
+        if (step > 0)
+        {
+            json.WriteStartObject("condition");
+            json.WriteString("type", "ok");
+            json.WriteNumber("step", step - 1);
+            json.WriteEndObject();
+        }
+
+        json.WriteStartObject("stmt");
+        json.WriteString("sql", statement.Sql);
+        json.WriteStartArray("named_args");
+        foreach (var (name, value) in statement.Arguments)
+        {
+            json.WriteStartObject();
+            json.WriteString("name", name);
+            WriteValue(json, value);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        json.WriteEndObject();
+        json.WriteEndObject();
+    }
+
+    private static void WriteValue(Utf8JsonWriter json, object value)
+    {
+        json.WriteStartObject("value");
+        json.WriteString("type", value switch { long => "integer", double => "float", string => "text", byte[] => "blob", _ => "null" });
+        if (value is not DBNull) json.WritePropertyName(value is byte[] ? "base64" : "value");
+        switch (value)
+        {
+            case long integer: json.WriteStringValue(integer.ToString(CultureInfo.InvariantCulture)); break;
+            case double real when double.IsInfinity(real): json.WriteRawValue(real > 0 ? "1e999" : "-1e999"); break;
+            case double real: json.WriteNumberValue(real); break;
+            case string text: json.WriteStringValue(text); break;
+            case byte[] bytes: json.WriteBase64StringValue(bytes); break;
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static bool IsSet(JsonElement value) => value.ValueKind != JsonValueKind.Null;
+
+    private static StatementResult ReadResult(JsonElement result)
+    {
+        Column[] columns = [.. result.GetProperty("cols").EnumerateArray().Select(c => new Column(c.Text("name")!, c.Text("decltype")))];
+        var rows = result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray());
+        bool isQuery = columns.Length > 0 && result.GetProperty("is_readonly").GetBoolean();
+        return new(columns, [.. rows], isQuery ? null : result.GetProperty("affected_row_count").GetInt64());
+    }
+
+    private static object ReadValue(JsonElement value) => value.Text("type") switch
+    {
+        "null" => DBNull.Value,
+        "integer" => long.Parse(value.Text("value")!, CultureInfo.InvariantCulture),
+        "float" => double.Parse(JsonMarshal.GetRawUtf8Value(value.GetProperty("value")), CultureInfo.InvariantCulture),
+        "text" => value.Text("value")!,
+        "blob" => value.GetProperty("base64").GetBytesFromBase64(),
+        var type => throw new JsonException($"a value has the type '{type}'"),
+    };
+
+    private static ClusterSqliteException ReadError(JsonElement error)
+    {
+        int code = error.GetProperty("extended_code").GetInt32();
+        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient: (code & 0xff) == SQLITE_BUSY);
+    }
+}

@@ -1,0 +1,158 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+/// <param name="Path">Below the database's route.</param>
+/// <param name="MayCommit">Whether the outcome is unknown if the reply is lost.</param>
+internal sealed record Request<T>(
+    HttpMethod Method, string Path, Func<JsonElement, T> Read, ReadOnlyMemory<byte> Body = default, bool MayCommit = false);
+
+/// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and never sends a request twice.</summary>
+internal sealed class NodeClient(ConnectionSettings settings)
+{
+    private const string ClusterCertificateName = "cluster.internal";
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ConnectTimeout = TimeSpan.FromSeconds(5),
+        // Shorter than a node's, which would otherwise close a connection under a request.
+        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
+        PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+        SslOptions = Tls(settings),
+    })
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+    };
+
+    private int _current;
+
+    /// <param name="only">The node to ask. Null for the first that can be reached.</param>
+    public async Task<T> SendAsync<T>(Request<T> request, Call call, CancellationToken abort, Uri? only = null)
+    {
+        var unreached = new List<(Uri Node, Exception Cause)>();
+        var nodes = only is null ? settings.Nodes : [only];
+        for (int next = Volatile.Read(ref _current); unreached.Count < nodes.Length; next++)
+        {
+            var node = nodes[next % nodes.Length];
+            var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}{request.Path}");
+            var body = new Body(request.Body) { Headers = { ContentType = new("application/json") } };
+            using var message = new HttpRequestMessage(request.Method, url) { Content = body };
+            message.Headers.Authorization = settings.Credentials;
+            // A node refuses a body that is too large by closing the connection, which would hide its reply.
+            message.Headers.ExpectContinue = request.Body.Length > 1 << 20;
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(abort);
+            limit.CancelAfter(call.ReplyTimeout);
+            try
+            {
+                using var response = call.IsAsync
+                    ? await _http.SendAsync(message, limit.Token).ConfigureAwait(false)
+                    : _http.Send(message, limit.Token);
+                if (response.StatusCode >= HttpStatusCode.InternalServerError) Leave(node);
+                if (!response.IsSuccessStatusCode) throw Refusal(node, response, request.MayCommit);
+                using var document = JsonDocument.Parse(response.Content.ReadAsStream(CancellationToken.None));
+                return request.Read(document.RootElement);
+            }
+            catch (Exception error) when (error is not ClusterSqliteException)
+            {
+                abort.ThrowIfCancellationRequested();
+                Leave(node);
+                var cause = limit.IsCancellationRequested ? new TimeoutException("no reply within the command's timeout") : error;
+                if (!body.TryWithdraw()) throw Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
+                unreached.Add((node, cause));
+            }
+        }
+
+        string causes = string.Join("; ", unreached.Select(pair => $"{pair.Node.Authority}: {pair.Cause.GetBaseException().Message}"));
+        throw unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
+            ? new ClusterSqliteException($"TLS failed. {causes}", SQLITE_CANTOPEN)
+            : ClusterSqliteException.NotCommitted($"no node can be reached. {causes}");
+    }
+
+    private static ClusterSqliteException Unanswered(string cause, bool mayCommit) =>
+        mayCommit ? ClusterSqliteException.Unknown(cause) : ClusterSqliteException.NotCommitted(cause);
+
+    private static SslClientAuthenticationOptions Tls(ConnectionSettings settings)
+    {
+        var options = new SslClientAuthenticationOptions
+        {
+            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+            {
+                if ((errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != SslPolicyErrors.None)
+                    throw new AuthenticationException("its certificate has expired or is not trusted; see Root Certificate");
+                return (errors == SslPolicyErrors.None && settings.CertificateName is null)
+                    || ((X509Certificate2)certificate!).MatchesHostname(settings.CertificateName ?? ClusterCertificateName)
+                    ? true
+                    : throw new AuthenticationException("its certificate is for another name; see Certificate Name");
+            },
+        };
+        if (settings.RootCertificate is not { } file) return options;
+        var policy = options.CertificateChainPolicy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        policy.CustomTrustStore.ImportFromPemFile(file);
+        return policy.CustomTrustStore.Count > 0 ? options : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
+    }
+
+    private void Leave(Uri node)
+    {
+        int current = Volatile.Read(ref _current);
+        if (settings.Nodes[current] == node) Interlocked.CompareExchange(ref _current, (current + 1) % settings.Nodes.Length, current);
+    }
+
+    private ClusterSqliteException Refusal(Uri node, HttpResponseMessage response, bool mayCommit)
+    {
+        using var reader = new StreamReader(response.Content.ReadAsStream());
+        string text = reader.ReadToEnd().Trim();
+        string? code = null;
+        if (response.Content.Headers.ContentType?.MediaType == "application/json")
+        {
+            using var document = JsonDocument.Parse(text);
+            (code, text) = (document.RootElement.Text("code"), document.RootElement.Text("error") ?? text);
+        }
+
+        int status = (int)response.StatusCode;
+        string cause = $"{node.Authority} replied {status}: {text[..Math.Min(text.Length, 500)]}";
+        return (status, code) switch
+        {
+            (_, "NOT_COMMITTED" or "STREAM_EXPIRED") or (429, _) => ClusterSqliteException.NotCommitted(cause),
+            (_, "DATABASE_NOT_FOUND") => ClusterSqliteException.Missing(settings.Database),
+            (404, _) when response.RequestMessage!.Method == HttpMethod.Delete => ClusterSqliteException.Missing(settings.Database),
+            // Even 503 proves nothing: proxies send it when a node dies under a request.
+            ( >= 500, _) => Unanswered(cause, mayCommit),
+            (401 or 403, _) => new(cause, SQLITE_AUTH),
+            (413, _) => new(cause, SQLITE_TOOBIG),
+            _ => new(cause, SQLITE_ERROR),
+        };
+    }
+
+    /// <summary>Goes out once at most, even if the HTTP client repeats its request. A node runs no SQL without it.</summary>
+    private sealed class Body(ReadOnlyMemory<byte> bytes) : HttpContent
+    {
+        private bool _isTaken;
+
+        public bool TryWithdraw() => !Interlocked.Exchange(ref _isTaken, true);
+
+        protected override void SerializeToStream(Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
+            stream.Write(Take().Span);
+
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => stream.WriteAsync(Take()).AsTask();
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = bytes.Length;
+            return true;
+        }
+
+        private ReadOnlyMemory<byte> Take() => TryWithdraw() ? bytes : throw new IOException("the connection broke");
+    }
+}

@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>What the connections of one connection string share in a process. Any thread.</summary>
+internal sealed class RemoteDatabase
+{
+    private static readonly ConcurrentDictionary<string, RemoteDatabase> Known = new();
+    private static readonly Statement[] Probe = SqlText.Split("SELECT 1");
+
+    private readonly NodeClient _nodes;
+    private readonly ReplicaLocator _replica;
+    private readonly ReadFloor _floor = new();
+
+    private RemoteDatabase(ConnectionSettings settings)
+    {
+        Settings = settings;
+        _nodes = new(settings);
+        _replica = new(_nodes, settings.Nodes);
+    }
+
+    public ConnectionSettings Settings { get; }
+
+    public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
+
+    public async Task<PipelineReply> SendAsync(ReadOnlyMemory<byte> pipeline, bool mayCommit, Call call, CancellationToken abort)
+    {
+        try
+        {
+            var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
+            var reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
+            if (reply.Position is { } position) _floor.Raise(position);
+            return reply;
+        }
+        catch
+        {
+            _floor.Doubt();
+            throw;
+        }
+    }
+
+    /// <summary>Null if the writer has to answer.</summary>
+    public async Task<List<StatementResult>?> TryReadLocallyAsync(Statement[] queries, Call call)
+    {
+        if (!Settings.LocalReads || !_replica.IsFound()) return null;
+        var floor = _floor.Within(Settings.MaxStaleness) ?? await ConfirmAsync(call).ConfigureAwait(false);
+        string? path = floor is null ? null : await _replica.PathWithAsync(floor, call).ConfigureAwait(false);
+        return path is null ? null : ReplicaQuery.TryRun(path, queries, call);
+    }
+
+    public Task<bool> ExistsAsync(Call call) => IsThereAsync(() => ConfirmAsync(call), call);
+
+    public Task CreateAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Put, call), call);
+
+    public Task DeleteAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Delete, call), call);
+
+    /// <summary>Repeats an idempotent request. False if it finds no database.</summary>
+    private static async Task<bool> IsThereAsync(Func<Task> request, Call call)
+    {
+        while (true)
+        {
+            try
+            {
+                await request().ConfigureAwait(false);
+                return true;
+            }
+            catch (ClusterSqliteException error) when (error.IsMissingDatabase || (error.IsTransient && call.HasTime))
+            {
+                if (error.IsMissingDatabase) return false;
+                await call.PauseAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task ChangeAsync(HttpMethod method, Call call)
+    {
+        try
+        {
+            await _nodes.SendAsync(new Request<bool>(method, "", _ => true), call, call.Cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _floor.Doubt();
+        }
+    }
+
+    /// <summary>A position that covers every commit that was acknowledged before now.</summary>
+    private async Task<Position?> ConfirmAsync(Call call)
+    {
+        long askedAt = TimeProvider.System.GetTimestamp();
+        var reply = await SendAsync(Hrana.Write(null, Probe, closes: true), false, call, call.Cancellation).ConfigureAwait(false);
+        if (reply.Error is { } error) throw error;
+        if (reply.Position is not null) _floor.Confirm(askedAt);
+        return reply.Position;
+    }
+}

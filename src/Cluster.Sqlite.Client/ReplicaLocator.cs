@@ -1,0 +1,84 @@
+using System.Text.Json;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// Finds the node whose replica file this process can read. An equal path proves nothing, as containers have equal paths. The proof is a
+/// random token that the node reports and also keeps beside the file. Any thread.
+/// </summary>
+internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
+{
+    private const int PauseMillisMin = 100;
+    private const int PauseMillisMax = 30_000;
+
+    private volatile Replica? _found;
+    private long _nextSearch;
+    private int _pauseMillis = PauseMillisMin;
+
+    /// <summary>Searches in the background, so that no query waits for a dead node.</summary>
+    public bool IsFound()
+    {
+        if (_found is not null) return true;
+        long due = Volatile.Read(ref _nextSearch);
+        if (Environment.TickCount64 >= due && Interlocked.CompareExchange(ref _nextSearch, long.MaxValue, due) == due)
+            _ = Task.Run(SearchAsync);
+        return false;
+    }
+
+    /// <summary>Null if the file lacks that position. Asking the writer is quicker than waiting for it.</summary>
+    public async Task<string?> PathWithAsync(Position floor, Call call)
+    {
+        if (_found is not { } replica) return null;
+        if (replica.Has(floor) && replica.IsHere()) return replica.Path;
+        var current = _found = await AskAsync(replica.Node, call.IsAsync, call.Cancellation).ConfigureAwait(false);
+        return current?.Has(floor) == true ? current.Path : null;
+    }
+
+    private async Task SearchAsync()
+    {
+        Replica? found = null;
+        foreach (var node in nodes) found ??= await AskAsync(node, isAsync: true, CancellationToken.None).ConfigureAwait(false);
+        _found = found;
+        _pauseMillis = found is null ? Math.Min(_pauseMillis * 2, PauseMillisMax) : PauseMillisMin;
+        Volatile.Write(ref _nextSearch, Environment.TickCount64 + _pauseMillis);
+    }
+
+    private async Task<Replica?> AskAsync(Uri node, bool isAsync, CancellationToken cancellation)
+    {
+        try
+        {
+            var request = new Request<Replica>(HttpMethod.Get, "", status => Replica.Read(node, status));
+            var replica = await client.SendAsync(request, new(isAsync, timeoutSeconds: 1), cancellation, node).ConfigureAwait(false);
+            return replica.Position.Txid > 0 && replica.IsHere() ? replica : null;
+        }
+        catch (ClusterSqliteException)
+        {
+            return null; // The query goes to the writer, and reports what is wrong there.
+        }
+    }
+
+    private sealed record Replica(Uri Node, string? Path, string? Token, Position Position)
+    {
+        public static Replica Read(Uri node, JsonElement status) => new(
+            node, status.Text("replicaPath"), status.Text("replicaToken"),
+            new(status.Text("id") ?? "", status.GetProperty("replicaTxid").GetInt64()));
+
+        public bool Has(Position floor) => Position.DatabaseId == floor.DatabaseId && Position.Txid >= floor.Txid;
+
+        public bool IsHere()
+        {
+            // Windows would contact the host of a UNC path, and a WAL cannot be shared over a network.
+            if (Path is null or ['\\' or '/', '\\' or '/', ..] || string.IsNullOrEmpty(Token)) return false;
+            try
+            {
+                using var file = File.Open(Path + ".token", FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+                using var reader = new StreamReader(file);
+                return reader.ReadToEnd() == Token;
+            }
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+            {
+                return false;
+            }
+        }
+    }
+}

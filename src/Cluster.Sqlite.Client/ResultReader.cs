@@ -1,0 +1,185 @@
+using System.Collections;
+using System.Data;
+using System.Data.Common;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>Reads results that are in memory, so it holds no lock and no failover can interrupt it.</summary>
+internal sealed class ResultReader(List<StatementResult> results, DbConnection? connectionToClose) : DbDataReader
+{
+    private readonly List<StatementResult> _sets = results.FindAll(result => result.Columns.Length > 0);
+    private readonly Dictionary<int, Type> _seenTypes = [];
+    private (object Stored, object Value) _converted;
+    private int _set;
+    private int _row = -1;
+    private bool _isClosed;
+
+    public override int Depth => 0;
+
+    public override bool IsClosed => _isClosed;
+
+    public override int FieldCount => Current?.Columns.Length ?? 0;
+
+    public override bool HasRows => !_isClosed && Current?.Rows.Count > 0;
+
+    public override int RecordsAffected =>
+        results.Exists(result => result.Changes is not null) ? int.CreateSaturating(results.Sum(result => result.Changes ?? 0)) : -1;
+
+    private StatementResult? Current =>
+        _isClosed ? throw new InvalidOperationException("The reader is closed.") : _set < _sets.Count ? _sets[_set] : null;
+
+    private StatementResult Set => Current ?? throw new InvalidOperationException("The reader has no result.");
+
+    private object[] Row =>
+        Set.Rows is var rows && (uint)_row < rows.Count ? rows[_row] : throw new InvalidOperationException("The reader is not on a row.");
+
+    public override object this[int ordinal] => GetValue(ordinal);
+
+    public override object this[string name] => GetValue(GetOrdinal(name));
+
+    public override bool Read() => Current is { } set && ++_row < set.Rows.Count;
+
+    public override bool NextResult()
+    {
+        (_set, _row) = (_set + 1, -1);
+        _seenTypes.Clear();
+        return Current is not null;
+    }
+
+    public override void Close()
+    {
+        if (!_isClosed) connectionToClose?.Close();
+        _isClosed = true;
+    }
+
+    public override IEnumerator GetEnumerator() => new DbEnumerator(this);
+
+    public override string GetName(int ordinal) => At(Set.Columns, ordinal).Name;
+
+    public override int GetOrdinal(string name)
+    {
+        var columns = Set.Columns;
+        if (Array.FindLastIndex(columns, column => column.Name == name) is >= 0 and var exact) return exact;
+        var similar = columns.Select(column => column.Name).Where(other => other.Equals(name, StringComparison.OrdinalIgnoreCase));
+        return similar.Distinct().ToArray() switch
+        {
+            [var only] => GetOrdinal(only),
+            [] => throw new ArgumentOutOfRangeException(nameof(name), name, "The result has no such column."),
+            _ => throw new InvalidOperationException($"Several columns differ from {name} only in case."),
+        };
+    }
+
+    public override string GetDataTypeName(int ordinal) => At(Set.Columns, ordinal).DeclaredType?.Split('(')[0]
+        ?? Peek(ordinal) switch { long => "INTEGER", double => "REAL", string => "TEXT", _ => "BLOB" };
+
+    public override Type GetFieldType(int ordinal) => Peek(ordinal) is not DBNull and var value
+        ? _seenTypes[ordinal] = value.GetType()
+        : _seenTypes.GetValueOrDefault(ordinal) ?? Affinity(ordinal);
+
+    public override object GetValue(int ordinal) => At(Row, ordinal);
+
+    public override int GetValues(object[] values)
+    {
+        int count = Math.Min(values.Length, Row.Length);
+        Array.Copy(Row, values, count);
+        return count;
+    }
+
+    public override bool IsDBNull(int ordinal) => GetValue(ordinal) is DBNull;
+
+    public override T GetFieldValue<T>(int ordinal)
+    {
+        if (typeof(T) == typeof(Stream)) return (T)(object)GetStream(ordinal);
+        if (typeof(T) == typeof(TextReader)) return (T)(object)GetTextReader(ordinal);
+        object value = GetValue(ordinal);
+        return value is DBNull && value is not T
+            ? throw new InvalidOperationException($"Column {ordinal}, {GetName(ordinal)}, is NULL. Ask IsDBNull first.")
+            : StoredValues.As<T>(value);
+    }
+
+    public override bool GetBoolean(int ordinal) => GetInt64(ordinal) is not 0;
+
+    public override byte GetByte(int ordinal) => byte.CreateChecked(GetInt64(ordinal));
+
+    public override short GetInt16(int ordinal) => short.CreateChecked(GetInt64(ordinal));
+
+    public override int GetInt32(int ordinal) => int.CreateChecked(GetInt64(ordinal));
+
+    public override long GetInt64(int ordinal) => GetFieldValue<long>(ordinal);
+
+    public override float GetFloat(int ordinal) => (float)GetDouble(ordinal);
+
+    public override double GetDouble(int ordinal) => GetFieldValue<double>(ordinal);
+
+    public override decimal GetDecimal(int ordinal) => GetFieldValue<decimal>(ordinal);
+
+    public override char GetChar(int ordinal) => GetFieldValue<char>(ordinal);
+
+    public override string GetString(int ordinal) => GetFieldValue<string>(ordinal);
+
+    public override DateTime GetDateTime(int ordinal) => GetFieldValue<DateTime>(ordinal);
+
+    public override Guid GetGuid(int ordinal) => GetFieldValue<Guid>(ordinal);
+
+    public override Stream GetStream(int ordinal) => new MemoryStream(GetFieldValue<byte[]>(ordinal), writable: false);
+
+    public override long GetBytes(int ordinal, long dataOffset, byte[]? buffer, int bufferOffset, int length) =>
+        CopyPart(ConvertOnce<byte[]>(ordinal), dataOffset, buffer, bufferOffset, length);
+
+    public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
+        CopyPart(ConvertOnce<string>(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
+
+    /// <summary>Names and types. The protocol does not say from which table a column comes.</summary>
+    public override DataTable GetSchemaTable()
+    {
+        var table = new DataTable("SchemaTable");
+        table.Columns.Add(SchemaTableColumn.ColumnName, typeof(string));
+        table.Columns.Add(SchemaTableColumn.ColumnOrdinal, typeof(int));
+        table.Columns.Add(SchemaTableColumn.ColumnSize, typeof(int));
+        table.Columns.Add(SchemaTableColumn.DataType, typeof(Type));
+        table.Columns.Add("DataTypeName", typeof(string));
+        table.Columns.Add(SchemaTableColumn.AllowDBNull, typeof(bool));
+        for (int i = 0; i < Set.Columns.Length; i++)
+        {
+            var type = Set.Rows.Find(row => row[i] is not DBNull)?[i].GetType() ?? Affinity(i);
+            table.Rows.Add(GetName(i), i, -1, type, GetDataTypeName(i), true);
+        }
+
+        return table;
+    }
+
+    private static T At<T>(T[] items, int ordinal) =>
+        (uint)ordinal < items.Length ? items[ordinal] : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "No such column.");
+
+    private static int CopyPart<T>(ReadOnlySpan<T> whole, long from, T[]? buffer, int to, int length)
+    {
+        if (buffer is null) return whole.Length;
+        var rest = whole[(int)Math.Min(from, whole.Length)..];
+        length = Math.Min(length, rest.Length);
+        rest[..length].CopyTo(buffer.AsSpan(to));
+        return length;
+    }
+
+    /// <summary>For a value that is read in many parts.</summary>
+    private T ConvertOnce<T>(int ordinal)
+        where T : class
+    {
+        object stored = GetValue(ordinal);
+        if (_converted.Stored != stored || _converted.Value is not T) _converted = (stored, GetFieldValue<T>(ordinal));
+        return (T)_converted.Value;
+    }
+
+    /// <summary>Before the first Read, types are those of the first row.</summary>
+    private object Peek(int ordinal) => Set.Rows.ElementAtOrDefault(Math.Max(_row, 0)) is { } row ? At(row, ordinal) : DBNull.Value;
+
+    private Type Affinity(int ordinal)
+    {
+        string declared = GetDataTypeName(ordinal).ToUpperInvariant();
+        bool Has(params string[] parts) => parts.Any(declared.Contains);
+        return Has("INT") ? typeof(long)
+            : Has("CHAR", "CLOB", "TEXT") ? typeof(string)
+            : Has("BLOB") ? typeof(byte[])
+            : Has("REAL", "FLOA", "DOUB") ? typeof(double)
+            : typeof(string);
+    }
+}

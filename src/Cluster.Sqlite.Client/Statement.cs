@@ -1,0 +1,100 @@
+namespace Cluster.Sqlite.Client;
+
+internal enum StatementKind
+{
+    /// <summary>Also whatever is not known to be harmless.</summary>
+    Write,
+    Query,
+    Setting,
+    Begin,
+    Commit,
+    Rollback,
+    Release,
+}
+
+/// <summary>What a SQLite connection remembers of its last write.</summary>
+[Flags]
+internal enum Counters
+{
+    None = 0,
+    RowId = 1,
+    Changes = 2,
+}
+
+/// <summary>One statement of a command, with what its words reveal.</summary>
+internal sealed class Statement
+{
+    public const string ForeignKeys = "FOREIGN_KEYS";
+
+    /// <summary>The pragmas that belong to a connection and change what its statements do.</summary>
+    private static readonly HashSet<string> Settings =
+    [
+        ForeignKeys, "RECURSIVE_TRIGGERS", "CASE_SENSITIVE_LIKE", "QUERY_ONLY", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE",
+        "REVERSE_UNORDERED_SELECTS", "TRUSTED_SCHEMA",
+    ];
+
+    /// <param name="tokens">Words are in upper case.</param>
+    public Statement(string sql, List<string> tokens)
+    {
+        Sql = sql;
+        Verb = tokens[0];
+        if (tokens is ["PRAGMA", _, ".", ..]) tokens.RemoveRange(1, 2);
+        if (tokens is ["PRAGMA", var name, "=" or "(", var value, ..]) Pragma = (Bare(name), Bare(value));
+        if (Verb is "WITH" or "INSERT" or "REPLACE" or "UPDATE" or "DELETE")
+        {
+            if (tokens.Contains("INTO")) Sets = Counters.RowId | Counters.Changes;
+            else if (tokens.Contains("UPDATE") || tokens.Contains("DELETE")) Sets = Counters.Changes;
+        }
+
+        Kind = Verb switch
+        {
+            "SELECT" or "VALUES" or "WITH" when Sets == Counters.None => StatementKind.Query,
+            "PRAGMA" when Pragma is { } pragma && Settings.Contains(pragma.Name) => StatementKind.Setting,
+            "BEGIN" => StatementKind.Begin,
+            "COMMIT" or "END" => StatementKind.Commit,
+            "ROLLBACK" when !tokens.Contains("TO") => StatementKind.Rollback,
+            "RELEASE" => StatementKind.Release,
+            _ => StatementKind.Write,
+        };
+        for (int i = 0; i < tokens.Count; i++)
+        {
+            var (token, next) = (tokens[i], i + 1 < tokens.Count ? tokens[i + 1] : "");
+            if (token[0] is '@' or '$' or ':' or '?') Arguments[token] = DBNull.Value;
+            else if (Verb == "CREATE") CreatesTemporary |= (i == 1 || next == ".") && Bare(token) is "TEMP" or "TEMPORARY";
+            else if (next == "(") Uses |= CounterOf(Bare(token));
+        }
+
+        RunsAnywhere = Kind == StatementKind.Query && Uses == Counters.None
+            && !tokens.Exists(token => token.Contains("PRAGMA_", StringComparison.OrdinalIgnoreCase));
+    }
+
+    public string Sql { get; }
+
+    public string Verb { get; }
+
+    public StatementKind Kind { get; }
+
+    /// <summary>Of a pragma with a value, in upper case.</summary>
+    public (string Name, string Value)? Pragma { get; }
+
+    /// <summary>By the names in the text. The command fills in the values.</summary>
+    public Dictionary<string, object> Arguments { get; } = [];
+
+    public Counters Uses { get; }
+
+    public Counters Sets { get; }
+
+    public bool CreatesTemporary { get; }
+
+    /// <summary>A query that asks nothing about its own connection.</summary>
+    public bool RunsAnywhere { get; }
+
+    private static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
+
+    private static Counters CounterOf(string function) => function switch
+    {
+        "LAST_INSERT_ROWID" => Counters.RowId,
+        "CHANGES" or "TOTAL_CHANGES" => Counters.Changes,
+        _ => Counters.None,
+    };
+}

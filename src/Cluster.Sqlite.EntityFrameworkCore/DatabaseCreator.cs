@@ -1,0 +1,66 @@
+namespace Cluster.Sqlite.EntityFrameworkCore;
+
+internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
+{
+    private ContextConnection Connection => (ContextConnection)Dependencies.Connection;
+
+    private RemoteDatabase Remote => Connection.Client.Remote;
+
+    public override bool Exists() => Run(ExistsAsync);
+
+    public override Task<bool> ExistsAsync(CancellationToken cancellationToken = default) => ExistsAsync(Async(cancellationToken));
+
+    public override void Create() => Remote.CreateAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
+
+    public override Task CreateAsync(CancellationToken cancellationToken = default) => Remote.CreateAsync(Async(cancellationToken));
+
+    public override void Delete() => Remote.DeleteAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
+
+    public override Task DeleteAsync(CancellationToken cancellationToken = default) => Remote.DeleteAsync(Async(cancellationToken));
+
+    public override bool HasTables() => Run(HasTablesAsync);
+
+    public override Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) => HasTablesAsync(Async(cancellationToken));
+
+    public override bool EnsureCreated() => Run(EnsureCreatedAsync);
+
+    public override Task<bool> EnsureCreatedAsync(CancellationToken cancellationToken = default) =>
+        EnsureCreatedAsync(Async(cancellationToken));
+
+    private bool Run(Func<Call, Task<bool>> work) => work(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
+
+    private Call Async(CancellationToken cancellation) => Connection.StartCall(isAsync: true, cancellation);
+
+    private Task<bool> ExistsAsync(Call call) => Connection.Client.IsInTransaction ? Task.FromResult(true) : Remote.ExistsAsync(call);
+
+    private async Task<bool> HasTablesAsync(Call call)
+    {
+        const string sql = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' LIMIT 1";
+        return (await Connection.RunAsync(sql, call).ConfigureAwait(false)).Count > 0;
+    }
+
+    /// <summary>The check, the tables and the seed are one transaction, because other instances do the same.</summary>
+    private Task<bool> EnsureCreatedAsync(Call call) => new SchemaStrategy(Dependencies.CurrentContext.Context).RunAsync(call, async () =>
+    {
+        if (!await ExistsAsync(call).ConfigureAwait(false)) await Remote.CreateAsync(call).ConfigureAwait(false);
+        using var own = Connection.CurrentTransaction is null ? await Connection.BeginAsync(call).ConfigureAwait(false) : null;
+        bool isNew = !await HasTablesAsync(call).ConfigureAwait(false);
+        if (isNew && call.IsAsync) await CreateTablesAsync(call.Cancellation).ConfigureAwait(false);
+        else if (isNew) CreateTables();
+        await SeedAsync(isNew, call).ConfigureAwait(false);
+        if (own is not null) await Connection.CommitAsync(call).ConfigureAwait(false);
+        return isNew;
+    });
+
+    private async Task SeedAsync(bool isNew, Call call)
+    {
+        var context = Dependencies.CurrentContext.Context;
+        switch (Dependencies.ContextOptions.FindExtension<CoreOptionsExtension>())
+        {
+            case null or { Seeder: null, AsyncSeeder: null }: break;
+            case { AsyncSeeder: { } seed } when call.IsAsync: await seed(context, isNew, call.Cancellation).ConfigureAwait(false); break;
+            case { Seeder: { } seed } when !call.IsAsync: seed(context, isNew); break;
+            default: throw new InvalidOperationException("EnsureCreated needs UseSeeding, and EnsureCreatedAsync needs UseAsyncSeeding.");
+        }
+    }
+}

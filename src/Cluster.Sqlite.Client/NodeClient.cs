@@ -17,6 +17,9 @@ internal sealed class NodeClient(ConnectionSettings settings)
 {
     private const string ClusterCertificateName = "cluster.internal";
 
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
+
     private readonly HttpClient _http = new(new SocketsHttpHandler
     {
         UseProxy = false,
@@ -48,7 +51,10 @@ internal sealed class NodeClient(ConnectionSettings settings)
             message.Headers.Authorization = settings.Credentials;
             // A node refuses a body that is too large by closing the connection, which would hide its reply.
             message.Headers.ExpectContinue = request.Body.Length > 1 << 20;
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(abort);
+            using var watch = nodes.Length > 1 ? new PeriodicTimer(WatchInterval) : null;
+            var silence = new CancellationTokenSource();
+            if (watch is not null) _ = WatchAsync(node, watch, silence);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(abort, silence.Token);
             limit.CancelAfter(call.ReplyTimeout);
             try
             {
@@ -64,7 +70,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
             {
                 abort.ThrowIfCancellationRequested();
                 Leave(node);
-                var cause = limit.IsCancellationRequested ? new TimeoutException("no reply within the command's timeout") : error;
+                var cause = limit.IsCancellationRequested ? new TimeoutException("no reply in time") : error;
                 if (!body.TryWithdraw()) throw Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
                 unreached.Add((node, cause));
             }
@@ -101,6 +107,19 @@ internal sealed class NodeClient(ConnectionSettings settings)
         };
         policy.CustomTrustStore.ImportFromPemFile(file);
         return policy.CustomTrustStore.Count > 0 ? options : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
+    }
+
+    /// <summary>Tells a slow statement from a node that is paused or has lost power, which closes no connection.</summary>
+    private async Task WatchAsync(Uri node, PeriodicTimer watch, CancellationTokenSource silence)
+    {
+        while (await watch.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            using var limit = new CancellationTokenSource(SilenceMax);
+            Task probe = _http.GetByteArrayAsync(new Uri(node, "health/live"), limit.Token);
+            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // A refusal does not count: a node that is stopping still answers the requests that it has.
+            if (probe.IsCanceled) await silence.CancelAsync().ConfigureAwait(false);
+        }
     }
 
     private void Leave(Uri node)

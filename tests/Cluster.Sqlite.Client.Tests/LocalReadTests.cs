@@ -1,0 +1,69 @@
+using System.Net.Http.Json;
+
+namespace Cluster.Sqlite.Client.Tests;
+
+[Collection(nameof(TestNode))]
+public sealed class LocalReadTests(TestNode node)
+{
+    private const string Lenient = ";Max Staleness=3600000";
+
+    private readonly string _database = node.NewDatabase();
+
+    [Theory]
+    [InlineData("", ";Local Reads=false")] // Another connection string shares nothing, like another process.
+    [InlineData(Lenient, Lenient)]
+    public async Task A_read_sees_the_last_write_of_anyone_or_with_staleness_of_its_own_process(string reading, string writing)
+    {
+        using var reader = await OpenLocalAsync(reading);
+        using var writer = TestNode.Open(_database + writing);
+        for (long value = 1; value <= 20; value++)
+        {
+            writer.Execute("UPDATE t SET v = @value", new { value });
+            Assert.Equal(value, Read(reader).Value);
+        }
+
+        await TestNode.UntilAsync(() => Read(reader) is (20L, true));
+        Assert.Equal(("20.1", true), Read(reader, "SELECT ef_sum(ef_add(v, '0.1')) FROM t WHERE v REGEXP '^2'"));
+    }
+
+    [Fact]
+    public async Task Transactions_and_temporary_tables_read_from_the_writer()
+    {
+        using var db = await OpenLocalAsync(Lenient);
+        db.Execute("BEGIN; UPDATE t SET v = 1");
+        Assert.Equal((1L, false), Read(db));
+        db.Execute("ROLLBACK; CREATE TABLE temp.t AS SELECT 2 AS v");
+        Assert.Equal((2L, false), Read(db));
+    }
+
+    [Fact]
+    public async Task The_file_of_a_deleted_database_or_with_another_token_is_not_read()
+    {
+        using var db = await OpenLocalAsync("");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var url = new Uri(node.Address, $"api/sqlite/{db.Database}");
+        (await http.DeleteAsync(url)).EnsureSuccessStatusCode();
+        using (var other = TestNode.Open(_database + Lenient)) other.Execute("CREATE TABLE t AS SELECT 7 AS v");
+        Assert.Equal(7L, Read(db).Value);
+        await TestNode.UntilAsync(() => Read(db) is (7L, true));
+
+        File.WriteAllText((await http.GetFromJsonAsync<Status>(url))!.ReplicaPath + ".token", "of another node");
+        Assert.Equal((7L, false), Read(db));
+    }
+
+    private static (object? Value, bool WasLocal) Read(ClusterSqliteConnection db, string sql = "SELECT v FROM t")
+    {
+        using var command = new ClusterSqliteCommand(sql, db);
+        return (command.ExecuteScalar(), command.WasLocal);
+    }
+
+    private async Task<ClusterSqliteConnection> OpenLocalAsync(string settings)
+    {
+        var db = TestNode.Open(_database + settings);
+        db.Execute("CREATE TABLE t AS SELECT 0 AS v");
+        await TestNode.UntilAsync(() => Read(db).WasLocal);
+        return db;
+    }
+
+    private sealed record Status(string ReplicaPath);
+}

@@ -1,0 +1,63 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Cluster.Sqlite.Client.Tests;
+
+/// <summary>Passes TCP on to a node, and breaks a connection at a chosen request.</summary>
+internal sealed class Relay : IDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly int _target;
+    private volatile Cut? _cut;
+    private volatile bool _isDead;
+
+    public Relay(Uri node)
+    {
+        _target = node.Port;
+        _listener.Start();
+        Setting = $";Nodes={_listener.LocalEndpoint}";
+        _ = Task.Run(AcceptAsync);
+    }
+
+    /// <summary>To append to a connection string.</summary>
+    public string Setting { get; }
+
+    public bool HasCut => _cut is null;
+
+    public void DropRequest(string text) => _cut = new(text, IsDelivered: false);
+
+    public void DropReply(string requestText) => _cut = new(requestText, IsDelivered: true);
+
+    public void DropEverything() => _isDead = true;
+
+    public void Dispose() => _listener.Dispose();
+
+    private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> passes)
+    {
+        byte[] buffer = new byte[1 << 16];
+        while (await from.GetStream().ReadAsync(buffer) is > 0 and var count && passes(Encoding.Latin1.GetString(buffer, 0, count)))
+            await to.GetStream().WriteAsync(buffer.AsMemory(0, count));
+    }
+
+    private async Task AcceptAsync()
+    {
+        while (true) _ = ServeAsync(await _listener.AcceptTcpClientAsync());
+    }
+
+    private async Task ServeAsync(TcpClient accepted)
+    {
+        using var client = accepted;
+        using var node = new TcpClient { NoDelay = client.NoDelay = true };
+        await node.ConnectAsync(IPAddress.Loopback, _target);
+        bool dropsReply = false;
+        await Task.WhenAny(CopyAsync(node, client, _ => !dropsReply), CopyAsync(client, node, request =>
+        {
+            if (_cut is not { } cut || !request.Contains(cut.Text, StringComparison.Ordinal)) return !_isDead;
+            _cut = null;
+            return dropsReply = cut.IsDelivered;
+        }));
+    }
+
+    private sealed record Cut(string Text, bool IsDelivered);
+}

@@ -1,0 +1,161 @@
+using System.Data;
+using System.Data.Common;
+using Microsoft.Data.Sqlite;
+
+namespace Cluster.Sqlite.Client.Tests;
+
+/// <summary>The same calls on Microsoft.Data.Sqlite and on the cluster give the same values, or the same kind of error.</summary>
+[Collection(nameof(TestNode))]
+public sealed class SideBySideTests(TestNode node) : IDisposable
+{
+    private static readonly object?[] Values =
+    [
+        null, DBNull.Value, true, (byte)200, (short)-3, 7, long.MinValue, ulong.MaxValue, DayOfWeek.Friday, 0.1f, 0.1 + 0.2, -0.0, 2.0,
+        double.Epsilon, double.MaxValue, double.NegativeInfinity, double.NaN, 1.50m, decimal.MinValue, 'x', "", "12abc", "a\0b", "\ud800",
+        "é\"\\😀'; --", Array.Empty<byte>(), new byte[] { 0, 255, 1, 2 }, Guid.Parse("0f8fad5b-d9cb-469f-a165-70867728950e"),
+        new DateTime(2024, 2, 29, 1, 2, 3, 450), new DateTimeOffset(2024, 2, 29, 1, 2, 3, TimeSpan.FromHours(2)), new DateOnly(2024, 2, 29),
+        TimeSpan.FromHours(36.5), new Version(1, 0),
+    ];
+
+    private static readonly Func<DbDataReader, object?>[] Getters =
+    [
+        r => r["V"], r => r["w"], r => r[1], r => r.GetFieldType(0), r => r.GetDataTypeName(0), r => r.IsDBNull(0), r => r.GetBoolean(0),
+        r => r.GetByte(0), r => r.GetChar(0), r => r.GetInt16(0), r => r.GetInt32(0), r => r.GetInt64(0), r => r.GetFloat(0),
+        r => r.GetDouble(0), r => r.GetDecimal(0), r => r.GetString(0), r => r.GetGuid(0), r => r.GetDateTime(0).Ticks,
+        r => r.GetFieldValue<DateTimeOffset>(0), r => r.GetFieldValue<TimeSpan>(0), r => r.GetFieldValue<ulong>(0),
+        r => r.GetFieldValue<int?>(0), r => r.GetFieldValue<byte[]>(0), r => r.GetFieldValue<object>(0), r => r.GetBytes(0, 0, null, 0, 0),
+        r => r.GetBytes(0, 1, new byte[3], 1, 2), r => r.GetChars(0, 0, new char[3], 0, 3), r => r.GetTextReader(0).ReadToEnd(),
+    ];
+
+    private readonly SqliteConnection _file = new("Data Source=:memory:");
+    private readonly ClusterSqliteConnection _cluster = TestNode.Open(node.NewDatabase() + ";Local Reads=false");
+
+    [Fact]
+    public void Parameters_are_stored_alike()
+    {
+        Action<SqliteParameter>[] changes =
+            [_ => { }, p => p.Size = 2, p => p.SqliteType = SqliteType.Real, p => p.SqliteType = SqliteType.Blob];
+        foreach (var change in changes) Assert.All(Values, value => Alike(db => Select(db, value, change, reader => reader[0])));
+    }
+
+    [Fact]
+    public void Every_getter_converts_alike() => Assert.All(Values, value =>
+        Alike(db => Select(db, value, _ => { }, reader => string.Join('|', Getters.Select(get => Outcome(() => get(reader)))))));
+
+    [Fact]
+    public void Commands_give_the_same_results_counts_and_errors()
+    {
+        string[] commands =
+        [
+            "", " ; -- nothing", "\uFEFFCREATE TABLE t(id INTEGER PRIMARY KEY, [a;b] VARCHAR(9) UNIQUE, n NUMERIC);\r\nCREATE TABLE log(v)",
+            "CREATE TABLE child(id REFERENCES t)", "SELECT * FROM t",
+            "create trigger g after insert on t begin insert into log values(case when 1 then ';' end); select 1; end; select 2",
+            "INSERT INTO t VALUES(1, 'it''s; @no', 1.5), (2, @a, NULL); /* ; $no */ SELECT * FROM t; DELETE FROM log; SELECT :b, $é",
+            "SELECT last_insert_rowid(), changes()", "UPDATE t SET n = $b RETURNING `a;b`", "SELECT 1 + 1 -- two", "SELECT @missing",
+            "SELECT ?", "INSERT INTO log VALUES(1); INSERT INTO t(id) VALUES(1); INSERT INTO log VALUES(2)", "SELECT * FROM log",
+            "WITH c AS (SELECT 9) REPLACE INTO t(id) SELECT * FROM c", "SELEC 1", "SELECT 'open", "SELECT * FROM nowhere", "COMMIT",
+            "INSERT INTO child VALUES(77)", "PRAGMA foreign_keys = off", "INSERT INTO child VALUES(77)", "DELETE FROM t WHERE 0",
+            "CREATE TEMP TABLE scratch AS SELECT 5", "SELECT * FROM scratch", "BEGIN", "DELETE FROM t", "DELETE FROM t; ROLLBACK",
+            "SAVEPOINT s; DELETE FROM t WHERE id = 1", "DELETE FROM t WHERE 0; RELEASE s", "SELECT * FROM t", "PRAGMA table_info(t)",
+        ];
+        Assert.All(commands, sql => Alike(db => Describe(db, sql)));
+    }
+
+    [Fact]
+    public void Transactions_and_savepoints_behave_alike() => Alike(db =>
+    {
+        db.Execute("CREATE TABLE t(v UNIQUE, parent REFERENCES t(v) DEFERRABLE INITIALLY DEFERRED)");
+        var work = db.BeginTransaction();
+        Action Add(int v, string or = "ABORT") => () => db.Execute($"INSERT OR {or} INTO t VALUES(@v, 9)", new { v }, work);
+        Action begin = () => work = db.BeginTransaction(), commit = () => work.Commit(), rollback = () => work.Rollback();
+        Action[] steps =
+        [
+            Add(1), Add(1), begin, () => work.Save("a\"; b"), Add(2), () => work.Rollback("a\"; b"), () => work.Release("a\"; b"),
+            () => work.Release("none"), commit, Add(9), commit, commit, rollback, Add(3),
+            begin, Add(4), Add(4, "ROLLBACK"), Add(5), commit, rollback,
+            begin, Add(6), () => work.Dispose(), () => db.BeginTransaction(IsolationLevel.Snapshot),
+        ];
+        string outcomes = string.Join('|', steps.Select(step => Outcome(() => Record.Exception(step) is { } error ? throw error : "ok")));
+        return outcomes + Describe(db, "SELECT * FROM t");
+    });
+
+    [Fact]
+    public async Task Dapper_maps_lists_and_several_results()
+    {
+        await _cluster.ExecuteAsync("CREATE TABLE people(Id INTEGER PRIMARY KEY, Name TEXT)");
+        _cluster.Close();
+        Person[] people = [new(1, "Ada"), new(2, null), new(3, "Bo")];
+        Assert.Equal(3, await _cluster.ExecuteAsync("INSERT INTO people VALUES(@Id, @Name)", people));
+        Assert.Equal(people[..2], _cluster.Query<Person>("SELECT * FROM people WHERE Id IN @ids", new { ids = (int[])[1, 2] }));
+        using (var grid = await _cluster.QueryMultipleAsync("SELECT count(*) FROM people; SELECT * FROM people"))
+        {
+            Assert.Equal(3, await grid.ReadSingleAsync<int>());
+            Assert.Equal(people, await grid.ReadAsync<Person>());
+        }
+
+        using var table = new DataTable();
+        table.Load(_cluster.ExecuteReader("SELECT * FROM people"));
+        Assert.Equal([3L, "Bo"], table.Rows[2].ItemArray);
+        Assert.Equal(ConnectionState.Closed, _cluster.State);
+    }
+
+    [Fact]
+    public void A_large_value_and_the_version_are_the_same()
+    {
+        Alike(db => db.ExecuteScalar("SELECT @v", new { v = new byte[2 << 20] }));
+        Alike(db => db.ServerVersion);
+    }
+
+    public void Dispose()
+    {
+        _file.Dispose();
+        _cluster.Dispose();
+    }
+
+    private static object Select(DbConnection db, object? value, Action<SqliteParameter> change, Func<DbDataReader, object> read)
+    {
+        using var command = db.CreateCommand();
+        command.CommandText = "SELECT @v AS v";
+        change(((SqliteParameterCollection)command.Parameters).AddWithValue("v", value));
+        using var reader = command.ExecuteReader();
+        Assert.True(reader.Read());
+        return read(reader);
+    }
+
+    private static string Describe(DbConnection db, string sql)
+    {
+        using var command = db.CreateCommand();
+        command.CommandText = sql;
+        command.Parameters.AddRange((SqliteParameter[])[new("@a", "x"), new("b", 2), new("é", 3), new("unused", (object?)null)]);
+        using var reader = command.ExecuteReader();
+        var seen = new List<string>();
+        do
+        {
+            var columns = Enumerable.Range(0, reader.FieldCount);
+            seen.AddRange(columns.Select(i => $"{reader.GetName(i)} {reader.GetDataTypeName(i)} {reader.GetFieldType(i)}"));
+            seen.Add($"{reader.HasRows} {Outcome(() => reader[0])}");
+            while (reader.Read()) seen.AddRange(columns.Select(i => $"{Outcome(() => reader[i])} {reader.GetFieldType(i)}"));
+        }
+        while (reader.NextResult());
+        return $"{string.Join('|', seen)} {reader.RecordsAffected}";
+    }
+
+    private static string Outcome(Func<object?> work)
+    {
+        object? value = null;
+        return Record.Exception(() => value = work()) switch
+        {
+            null => $"{value?.GetType().Name} {(value is byte[] bytes ? Convert.ToHexString(bytes) : value)}",
+            Microsoft.Data.Sqlite.SqliteException error => $"{error.SqliteErrorCode} {error.SqliteExtendedErrorCode} {error.Message}",
+            var error => error.GetType().Name,
+        };
+    }
+
+    private void Alike(Func<DbConnection, object?> work)
+    {
+        _file.Open();
+        Assert.Equal(Outcome(() => work(_file)), Outcome(() => work(_cluster)));
+    }
+
+    private sealed record Person(long Id, string? Name);
+}

@@ -111,7 +111,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     {
         if (level is IsolationLevel.Chaos or IsolationLevel.Snapshot) throw new ArgumentException($"SQLite lacks the level {level}.");
         if (Transaction is not null) throw new InvalidOperationException("The connection has a transaction already. Use a savepoint.");
-        string sql = deferred || level == IsolationLevel.ReadUncommitted ? "BEGIN" : "BEGIN IMMEDIATE";
+        string sql = deferred ? "BEGIN" : "BEGIN IMMEDIATE";
         await RunAsync(sql, isAsync, cancellation).ConfigureAwait(false);
         return Transaction = new(this);
     }

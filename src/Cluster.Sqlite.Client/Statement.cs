@@ -29,8 +29,8 @@ internal sealed class Statement
     /// <summary>The pragmas that belong to a connection and change what its statements do.</summary>
     private static readonly HashSet<string> Settings =
     [
-        ForeignKeys, "RECURSIVE_TRIGGERS", "CASE_SENSITIVE_LIKE", "QUERY_ONLY", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE",
-        "REVERSE_UNORDERED_SELECTS", "TRUSTED_SCHEMA",
+        ForeignKeys, "RECURSIVE_TRIGGERS", "CASE_SENSITIVE_LIKE", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE",
+        "REVERSE_UNORDERED_SELECTS", "SECURE_DELETE", "AUTOMATIC_INDEX", "ANALYSIS_LIMIT",
     ];
 
     /// <param name="tokens">Words are in upper case.</param>

@@ -1,3 +1,5 @@
+using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
+
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>Repeats work that was not committed, for as long as a command may take. It stands aside in an open transaction.</summary>
@@ -24,7 +26,24 @@ internal class FailoverStrategy(ExecutionStrategyDependencies dependencies)
 
     protected override bool ShouldVerifySuccessOn(Exception exception) => exception is ClusterSqliteException { IsOutcomeUnknown: true };
 
-    // Without its transaction, SaveChanges may have committed some rows before the error.
-    protected virtual bool MayRepeat(ClusterSqliteException error) =>
-        error.IsTransient && _call!.HasTime && Context.Database.AutoTransactionBehavior != AutoTransactionBehavior.Never;
+    protected virtual bool MayRepeat(ClusterSqliteException error) => error.IsTransient && _call!.HasTime;
+
+    /// <summary>
+    /// After a failed save, entities have their temporary keys again, but EF Core still files them under the generated ones. SQLite gives
+    /// those out anew, so the next attempt would miss or confuse related entities.
+    /// </summary>
+    protected override void OnRetry()
+    {
+        var tracker = Context.GetService<IStateManager>();
+        foreach (var entry in tracker.Entries.Where(entry => entry.HasRelationshipSnapshot).ToList())
+        {
+            var stale = entry.EntityType.GetProperties().Where(property => (property.IsKey() || property.IsForeignKey())
+                && entry.HasTemporaryValue(property) && !Equals(entry[property], entry.GetRelationshipSnapshotValue(property))).ToList();
+            foreach (var reference in stale.SelectMany(property => property.GetContainingForeignKeys()).Distinct())
+                if (reference.DeclaringEntityType.IsAssignableFrom(entry.EntityType)) tracker.UpdateDependentMap(entry, reference);
+            foreach (var key in stale.SelectMany(property => property.GetContainingKeys()).Distinct())
+                tracker.UpdateIdentityMap(entry, key);
+            foreach (var property in stale) entry.SetRelationshipSnapshotValue(property, entry[property]);
+        }
+    }
 }

@@ -26,6 +26,7 @@ internal sealed class SchemaStrategy(DbContext context) : FailoverStrategy(conte
     // What a failed seeder has added would otherwise be saved beside that of its next run.
     protected override void OnRetry()
     {
+        base.OnRetry();
         foreach (var entry in Context.ChangeTracker.Entries().Where(entry => !_tracked.Contains(entry.Entity)).ToList())
             entry.State = EntityState.Detached;
     }

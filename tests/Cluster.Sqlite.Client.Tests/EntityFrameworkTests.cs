@@ -1,6 +1,6 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace Cluster.Sqlite.Client.Tests;
 
@@ -19,14 +19,14 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
             db.Database.EnsureCreated();
             db.AddRange(With("Ada", 10.10m, 9m, -0.3m, null, 0m), With("Bo", 12345678901234567.891m), With("Cy", [null]));
             db.SaveChanges();
-            return JsonSerializer.Serialize((object[])
+            IEnumerable<object?>[] queries =
             [
                 db.Books.OrderBy(b => b.Price).Select(b => new { A = b.Price - 1, B = b.Price * 3, C = 1 / b.Price, D = b.Price % 2 }),
                 db.Books.GroupBy(b => b.AuthorId, b => b.Price).Select(g => new { A = g.Sum(), B = g.Average(), C = g.Min(), D = g.Max() }),
-                db.Books.Count(b => b.Price > 9.5m || b.Price + 1 == 10),
-                db.Books.Where(b => b.Id < 0).Sum(b => b.Price)!,
+                [db.Books.Count(b => b.Price > 9.5m || b.Price + 1 == 10), db.Books.Where(b => b.Id < 0).Sum(b => b.Price)],
                 db.Authors.Where(a => Regex.IsMatch(a.Name, @"^\w[do]")).Select(a => a.Name),
-            ]);
+            ];
+            return string.Join('\n', queries.SelectMany(rows => rows));
         }
 
         using var file = new Library(new DbContextOptionsBuilder().UseSqlite("Data Source=:memory:"));
@@ -80,6 +80,35 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
         _relay.DropRequest("Books");
         await Assert.ThrowsAsync<DbUpdateException>(() => SaveAsync("half"));
         Assert.Equal(["repeated1", "unknown1", "own1", "half0"], db.Authors.OrderBy(a => a.Id).Select(a => a.Name + a.Books.Count));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_repeated_save_links_the_right_rows_whichever_keys_it_gets(bool keysShift)
+    {
+        using var other = TestNode.Open(_database);
+        using var db = new Shelf(new DbContextOptionsBuilder().UseClusterSqlite(_database + _relay.Setting).LogTo(
+            _ => other.Execute("INSERT INTO Topic(Name) SELECT 'other' WHERE @keysShift", new { keysShift }),
+            [CoreEventId.ExecutionStrategyRetrying]));
+        db.Database.EnsureCreated();
+        var old = db.Add(new Topic { Name = "old" }).Entity;
+        db.SaveChanges();
+
+        Topic a = new() { Name = "a" }, b = new() { Name = "b", Links = [a, old] }, c = new() { Name = "c", Parent = a, Links = [b] };
+        old.Parent = b;
+        db.Add(new Topic { Name = "last", Parent = c, Links = [c, a] });
+        _relay.DropRequest("last");
+        db.SaveChanges();
+        Assert.True(_relay.HasCut);
+        Assert.Equal(0, db.SaveChanges());
+        Assert.Same(b, db.Find<Topic>(b.Id));
+
+        db.ChangeTracker.Clear();
+        var stored = db.Set<Topic>().Include(t => t.Links).Where(t => t.Name != "other").OrderBy(t => t.Name).ToList();
+        Assert.Equal(
+            ["a::", "b::a,old", "c:a:b", "last:c:a,c", "old:b:"],
+            stored.Select(t => $"{t.Name}:{t.Parent?.Name}:{string.Join(',', t.Links.Select(link => link.Name).Order())}"));
     }
 
     [Fact]
@@ -158,4 +187,24 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
 
     private static Author With(string name, params decimal?[] prices) =>
         new() { Name = name, Books = [.. prices.Select(price => new Book { Price = price })] };
+
+    private sealed class Shelf(DbContextOptionsBuilder options) : DbContext(options.Options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder)
+        {
+            modelBuilder.Entity<Topic>().HasOne(topic => topic.Parent).WithMany();
+            modelBuilder.Entity<Topic>().HasMany(topic => topic.Links).WithMany();
+        }
+    }
+
+    private sealed class Topic
+    {
+        public int Id { get; set; }
+
+        public required string Name { get; set; }
+
+        public Topic? Parent { get; set; }
+
+        public List<Topic> Links { get; init; } = [];
+    }
 }

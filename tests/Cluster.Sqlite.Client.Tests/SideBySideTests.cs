@@ -19,11 +19,12 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
 
     private static readonly Func<DbDataReader, object?>[] Getters =
     [
+        r => r.GetFieldValue<object>(0), // SQLite changes the type of a blob that has been read as text.
         r => r["V"], r => r["w"], r => r[1], r => r.GetFieldType(0), r => r.GetDataTypeName(0), r => r.IsDBNull(0), r => r.GetBoolean(0),
         r => r.GetByte(0), r => r.GetChar(0), r => r.GetInt16(0), r => r.GetInt32(0), r => r.GetInt64(0), r => r.GetFloat(0),
         r => r.GetDouble(0), r => r.GetDecimal(0), r => r.GetString(0), r => r.GetGuid(0), r => r.GetDateTime(0).Ticks,
         r => r.GetFieldValue<DateTimeOffset>(0), r => r.GetFieldValue<TimeSpan>(0), r => r.GetFieldValue<ulong>(0),
-        r => r.GetFieldValue<int?>(0), r => r.GetFieldValue<byte[]>(0), r => r.GetFieldValue<object>(0), r => r.GetBytes(0, 0, null, 0, 0),
+        r => r.GetFieldValue<int?>(0), r => r.GetFieldValue<byte[]>(0), r => r.GetBytes(0, 0, null, 0, 0),
         r => r.GetBytes(0, 1, new byte[3], 1, 2), r => r.GetChars(0, 0, new char[3], 0, 3), r => r.GetTextReader(0).ReadToEnd(),
     ];
 

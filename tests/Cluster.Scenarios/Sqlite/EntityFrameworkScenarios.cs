@@ -24,8 +24,7 @@ public sealed class EntityFrameworkScenarios(ITestOutputHelper output) : IDispos
     [Fact]
     public Task A_migration_whose_writer_is_killed_in_a_table_rebuild_is_applied_once() => RunAsync(async () =>
     {
-        async Task KillWriterAsync() => await (await WriterAsync()).KillAsync();
-        using var db = Library.At(ConnectionString(0), inRebuild: () => Task.Run(KillWriterAsync).Wait());
+        using var db = Library.At(ConnectionString(0), inRebuild: KillWriter);
         await db.Database.MigrateAsync();
         Assert.Equal(2, _cluster.Living.Count());
         db.AssertMigratedOnce();
@@ -78,6 +77,8 @@ public sealed class EntityFrameworkScenarios(ITestOutputHelper output) : IDispos
             throw;
         }
     }
+
+    private void KillWriter() => Task.Run(async () => await (await WriterAsync()).KillAsync()).Wait();
 
     private async Task<Member> WriterAsync()
     {

@@ -68,7 +68,7 @@ public sealed record StoredObject(string Name, long Bytes, string? Tag)
     /// <summary>When it was written, by the store's own clock. Only a listing has it.</summary>
     public DateTimeOffset? Modified { get; init; }
 
-    /// <summary>Its x-amz-meta headers, if it has any. Only a look-up on S3 returns them.</summary>
+    /// <summary>Its metadata, if it has any. Only a look-up in a bucket returns it.</summary>
     internal IReadOnlyDictionary<string, string>? Metadata { get; init; }
 }
 

@@ -6,7 +6,9 @@ namespace Cluster.Storage.Archive.Stores;
 /// <param name="inner">Disposed with this stream.</param>
 /// <param name="policy">Provides the timeout.</param>
 /// <param name="cancellation">Cancels every read.</param>
-internal sealed class IdleLimitStream(Stream inner, RetryPolicy policy, CancellationToken cancellation) : ForwardStream
+/// <param name="translate">Replaces the exceptions of an SDK's stream.</param>
+internal sealed class IdleLimitStream(
+    Stream inner, RetryPolicy policy, CancellationToken cancellation, Func<Exception, Exception>? translate = null) : ForwardStream
 {
     public override bool CanRead => true;
 
@@ -21,6 +23,10 @@ internal sealed class IdleLimitStream(Stream inner, RetryPolicy policy, Cancella
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             throw new TimeoutException($"no data received for {policy.AttemptTimeout.TotalSeconds} s");
+        }
+        catch (Exception error) when (translate is not null && error is not OperationCanceledException)
+        {
+            throw translate(error);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Security.Cryptography;
 
 namespace Cluster.Storage.Archive.Stores;
@@ -20,7 +21,7 @@ public sealed class ObjectContent
 
     public ReadOnlyMemory<byte> Sha256 { get; }
 
-    /// <summary>The x-amz-meta headers to store with it. A folder ignores them.</summary>
+    /// <summary>The metadata to store with it. A folder ignores it.</summary>
     internal IEnumerable<KeyValuePair<string, string>> Metadata { get; private init; } = [];
 
     public static ObjectContent FromBytes(byte[] bytes) =>
@@ -37,6 +38,30 @@ public sealed class ObjectContent
 
     /// <summary>Opens a new seekable stream at the start of the content.</summary>
     public Stream Open() => _open();
+
+    /// <summary>The checksum for the transfer. IObjectStore.O2: it is of the very bytes that matched the declared hash. Blocks.</summary>
+    internal byte[] CheckedMd5(string name)
+    {
+        using var body = Open();
+        using var sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
+        using var buffer = MemoryPool<byte>.Shared.Rent(64 << 10);
+        while (body.Read(buffer.Memory.Span) is > 0 and var count)
+        {
+            sha256.AppendData(buffer.Memory.Span[..count]);
+            md5.AppendData(buffer.Memory.Span[..count]);
+        }
+
+        Check(name, body.Position, sha256);
+        return md5.GetHashAndReset();
+    }
+
+    internal void Check(string name, long readBytes, IncrementalHash sha256)
+    {
+        if (readBytes != Length || !sha256.GetHashAndReset().AsSpan().SequenceEqual(Sha256.Span))
+            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
+                "the content does not match its declared length and SHA-256");
+    }
 
     /// <summary>Reads the content once to hash it. Blocks.</summary>
     internal static ObjectContent FromStreams(Func<Stream> open, IReadOnlyDictionary<string, string> metadata)

@@ -41,4 +41,15 @@ public sealed class ObjectStoreException(ObjectStoreProblem problem, string oper
     /// schedule.
     /// </summary>
     public bool IsTransient => Problem is ObjectStoreProblem.Unavailable or ObjectStoreProblem.Mismatch;
+
+    /// <param name="httpStatus">Zero if no response arrived.</param>
+    internal static ObjectStoreProblem ProblemOf(int httpStatus) => httpStatus switch
+    {
+        401 or 403 => ObjectStoreProblem.Denied,
+        404 => ObjectStoreProblem.NotFound,
+        501 => ObjectStoreProblem.Unsupported,
+        507 => ObjectStoreProblem.Full,
+        0 or 408 or 409 or 429 or >= 500 => ObjectStoreProblem.Unavailable,
+        _ => ObjectStoreProblem.Invalid,
+    };
 }

@@ -23,6 +23,8 @@ public sealed record RetryPolicy
 
     internal TimeSpan SlowestUpload(long bytes) => TimeSpan.FromSeconds(Math.Min((double)bytes / UploadBytesPerSecondMin, 30 * 86_400));
 
+    internal TimeSpan BusyDelayAfter(int attempt) => BusyDelay * (1 + (attempt * Random.Shared.NextDouble() / 2));
+
     internal TimeSpan DelayAfter(int attempt)
     {
         var delay = Delay * Math.Pow(2, Math.Min(attempt - 1, 20));

@@ -40,8 +40,7 @@ internal sealed class S3Connection : HttpClientFactory, IDisposable
             }
             catch (AmazonS3Exception error) when (S3Errors.IsBusy(error) && attempt < BusyAttempts)
             {
-                var pause = _options.Retries.BusyDelay * (1 + (attempt * Random.Shared.NextDouble() / 2));
-                await Task.Delay(pause, _options.Retries.Time, cancellation).ConfigureAwait(false);
+                await Task.Delay(_options.Retries.BusyDelayAfter(attempt), _options.Retries.Time, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -82,7 +81,7 @@ internal sealed class S3Connection : HttpClientFactory, IDisposable
     {
         var settings = new AmazonS3Config
         {
-            ForcePathStyle = _options.PathStyle,
+            ForcePathStyle = _options.PathStyle && !S3Url.IsArn(_options.Bucket),
             MaxErrorRetry = 0,
             HttpClientFactory = this,
 

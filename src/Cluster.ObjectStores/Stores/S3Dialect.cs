@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>The server quirks that <see cref="S3Probe"/> detected.</summary>
+/// <summary>The server quirks that <see cref="StoreProbe"/> detected.</summary>
 /// <param name="ComparesTags">It ignores Content-MD5, but its entity tag is the MD5 of what arrived.</param>
 /// <param name="BareTags">If-Match works only with an unquoted tag.</param>
 /// <param name="MatchesMissing">If-Match succeeds for a missing object, so the store checks for existence first.</param>

@@ -87,14 +87,6 @@ internal static class S3Errors
         "QuotaExceeded" or "XMinioStorageFull" or "XMinioAdminBucketQuotaExceeded" or "InsufficientStorage" => ObjectStoreProblem.Full,
         "RequestTimeout" or "SlowDown" or "ServiceUnavailable" or "InternalError" or "OperationAborted" => ObjectStoreProblem.Unavailable,
         "NoSuchUpload" or "ConditionalRequestConflict" => ObjectStoreProblem.Unavailable,
-        _ => (int)answer.StatusCode switch
-        {
-            401 or 403 => ObjectStoreProblem.Denied,
-            404 => ObjectStoreProblem.NotFound,
-            501 => ObjectStoreProblem.Unsupported,
-            507 => ObjectStoreProblem.Full,
-            0 or 408 or 409 or 429 or >= 500 => ObjectStoreProblem.Unavailable,
-            _ => ObjectStoreProblem.Invalid,
-        },
+        _ => ObjectStoreException.ProblemOf((int)answer.StatusCode),
     };
 }

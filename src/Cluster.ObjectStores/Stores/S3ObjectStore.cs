@@ -6,11 +6,11 @@ using Amazon.S3.Model;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Stores objects in a bucket. <see cref="S3Probe"/> tests the server on open, because many servers accept a condition or checksum and then
+/// Stores objects in a bucket. <see cref="StoreProbe"/> runs on open, because many servers accept a condition or checksum and then
 /// ignore it. A multipart object appears only on completion, so IObjectStore.O1 holds for it too. A crash leaves an incomplete upload,
 /// which a bucket lifecycle rule should remove.
 /// </summary>
-public sealed class S3ObjectStore : IObjectStore
+public sealed class S3ObjectStore : IObjectStore, IProbedStore
 {
     private readonly S3Connection _connection;
     private readonly S3Options _options;
@@ -29,23 +29,13 @@ public sealed class S3ObjectStore : IObjectStore
 
     public long? UploadBytesPerSecond => _connection.Meter.BytesPerSecond;
 
+    string IProbedStore.UnusedTag => "\"00000000000000000000000000000000\"";
+
     internal S3Dialect Dialect { get; set; }
 
     /// <summary>Connects and probes the server's capabilities. Throws <see cref="ObjectStoreException"/>.</summary>
-    public static async Task<S3ObjectStore> OpenAsync(S3Options options, CancellationToken cancellation = default)
-    {
-        var store = OpenForReading(options);
-        try
-        {
-            store.Protections = await S3Probe.RunAsync(store, options.Prefix, cancellation).ConfigureAwait(false);
-            return store;
-        }
-        catch
-        {
-            await store.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
-    }
+    public static async Task<S3ObjectStore> OpenAsync(S3Options options, CancellationToken cancellation = default) =>
+        await StoreProbe.PrepareAsync(OpenForReading(options), cancellation).ConfigureAwait(false);
 
     /// <summary>Skips the probe and connects on the first request, so read-only credentials are enough.</summary>
     public static S3ObjectStore OpenForReading(S3Options options) => new(options);
@@ -53,12 +43,7 @@ public sealed class S3ObjectStore : IObjectStore
     public Task<PutResult> PutAsync(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation = default)
     {
         CheckName("put", name);
-        if (condition.IsCreate && !Protections.Creates)
-            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
-                "the server does not support conditional creation (If-None-Match)");
-        if (condition.Tag is not null && !Protections.Replaces)
-            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
-                "the server does not support conditional replacement (If-Match)");
+        Protections.Require(name, condition);
         return S3Errors.GuardAsync(
             "put",
             name,
@@ -72,7 +57,7 @@ public sealed class S3ObjectStore : IObjectStore
                     return content.Length > _options.PartBytes
                         ? await new S3PartUpload(this, _connection, _options, name, cancellation).PutAsync(content, condition)
                             .ConfigureAwait(false)
-                        : await PutWholeAsync(name, content, CheckedMd5(name, content), condition, cancellation).ConfigureAwait(false);
+                        : await PutWholeAsync(name, content, content.CheckedMd5(name), condition, cancellation).ConfigureAwait(false);
                 }
                 catch (AmazonS3Exception error) when (condition != PutCondition.None
                     && (S3Errors.IsRefusedCondition(error) || (condition.Tag is not null && S3Errors.IsNotFound(error))))
@@ -203,6 +188,12 @@ public sealed class S3ObjectStore : IObjectStore
         return ValueTask.CompletedTask;
     }
 
+    async Task IProbedStore.ProbeAsync(CancellationToken cancellation) =>
+        Protections = await StoreProbe.RunAsync(this, _options.Prefix, cancellation).ConfigureAwait(false);
+
+    Task IProbedStore.PutWithDigestAsync(string name, ObjectContent content, byte[] md5, CancellationToken cancellation) =>
+        S3Errors.GuardAsync("put", name, () => PutWholeAsync(name, content, md5, PutCondition.None, cancellation), cancellation);
+
     // Servers compute MD5, so it checks the transfer. Protection against tampering is left to the side objects' SHA-256.
 #pragma warning disable CA5351
     internal static byte[] Md5(Stream stream) => MD5.HashData(stream);
@@ -232,17 +223,6 @@ public sealed class S3ObjectStore : IObjectStore
             return new PutResult(true, Dialect.Confirm(name, response.ETag, md5));
         },
         cancellation);
-
-    /// <summary>IObjectStore.O2: content that no longer matches its declared hash is not sent.</summary>
-    private static byte[] CheckedMd5(string name, ObjectContent content)
-    {
-        using var body = content.Open();
-        if (body.Length != content.Length || !SHA256.HashData(body).AsSpan().SequenceEqual(content.Sha256.Span))
-            throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
-                "the content does not match its declared length and SHA-256");
-        body.Position = 0;
-        return Md5(body);
-    }
 
     private void CheckName(string operation, string name)
     {

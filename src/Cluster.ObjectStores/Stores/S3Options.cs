@@ -3,6 +3,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// <summary>Connection options for Amazon S3 or a compatible server.</summary>
 public sealed record S3Options
 {
+    /// <summary>A name, or the ARN of an access point.</summary>
     public required string Bucket { get; init; }
 
     /// <summary>If null, Amazon's endpoint for the region.</summary>
@@ -23,8 +24,7 @@ public sealed record S3Options
     public bool PathStyle { get; init; } = true;
 
     /// <summary>Creates the HTTP handler. A host can supply its own to tune connections.</summary>
-    public Func<HttpMessageHandler> Transport { get; init; } =
-        static () => new HttpClientHandler { AllowAutoRedirect = false, UseCookies = false };
+    public Func<HttpMessageHandler> Transport { get; init; } = StoreLocation.DefaultTransport;
 
     /// <summary>Larger objects use a multipart upload, so that a broken connection costs only one part.</summary>
     public long PartBytes { get; init; } = 16 << 20;

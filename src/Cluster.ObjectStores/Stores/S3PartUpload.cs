@@ -96,9 +96,7 @@ internal sealed class S3PartUpload(
                 sent += count;
             }
 
-            if (sent != content.Length || !whole.GetHashAndReset().AsSpan().SequenceEqual(content.Sha256.Span))
-                throw new ObjectStoreException(ObjectStoreProblem.Mismatch, "put", name,
-                    "the content does not match its declared length and SHA-256");
+            content.Check(name, sent, whole);
         }
 
         return parts;

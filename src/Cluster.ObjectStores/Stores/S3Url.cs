@@ -20,6 +20,8 @@ internal sealed partial record S3Url
     public static S3Url Parse(string host, string query) =>
         query.Split('&', StringSplitOptions.RemoveEmptyEntries).Aggregate(ParseHost(host), Add);
 
+    public static bool IsArn(string bucket) => bucket.StartsWith("arn:", StringComparison.Ordinal);
+
     public S3Options ToOptions()
     {
         if (PartBytes is < PartBytesMin or > PartBytesMax)
@@ -28,12 +30,16 @@ internal sealed partial record S3Url
         return defaults with
         {
             Endpoint = Endpoint is null ? null : ParseEndpoint(Endpoint),
-            Region = Region is "" ? null : Region,
+            Region = IsArn(Bucket) ? RegionOfArn() : Region is "" ? null : Region,
             PathStyle = ForcePathStyle ?? defaults.PathStyle,
             PartBytes = PartBytes ?? defaults.PartBytes,
             Transport = SkipVerify ? AcceptingAnyCertificate : defaults.Transport,
         };
     }
+
+    private string RegionOfArn() => AccessPoint().Match(Bucket) is { Success: true } arn
+        ? arn.Groups["region"].Value
+        : throw Invalid("expected the ARN of an access point in one region, arn:aws:s3:REGION:ACCOUNT:accesspoint/NAME");
 
     private static HttpClientHandler AcceptingAnyCertificate() => new()
     {
@@ -42,7 +48,7 @@ internal sealed partial record S3Url
         ServerCertificateCustomValidationCallback = HttpClientHandler.DangerousAcceptAnyServerCertificateValidator,
     };
 
-    private static Uri ParseEndpoint(string text)
+    public static Uri ParseEndpoint(string text)
     {
         var hasScheme = text.Contains("://", StringComparison.Ordinal);
         if (!Uri.TryCreate(hasScheme ? text : $"https://{text}", UriKind.Absolute, out var uri)
@@ -61,7 +67,7 @@ internal sealed partial record S3Url
     {
         if (ProviderHost().Match(host) is { Success: true, Groups: var parts })
             return new S3Url { Bucket = parts["bucket"].Value, Endpoint = parts["server"].Value, Region = parts["region"].Value };
-        return host.Length > 0 && !host.AsSpan().ContainsAny(':', '@')
+        return IsArn(host) || (host.Length > 0 && !host.AsSpan().ContainsAny(':', '@'))
             ? new S3Url { Bucket = host }
             : throw Invalid("expected s3://BUCKET/PATH; give a server as ?endpoint=URL, and credentials in the environment");
     }
@@ -93,6 +99,9 @@ internal sealed partial record S3Url
         "false" or "f" or "0" or "no" or "off" => false,
         _ => throw Invalid($"{name} must be true or false, not '{value}'"),
     };
+
+    [GeneratedRegex(@"^arn:aws[a-z-]*:s3:(?<region>[a-z0-9-]+):\d{12}:accesspoint[/:][a-z0-9-]+$")]
+    private static partial Regex AccessPoint();
 
     [GeneratedRegex(@"^(?<bucket>[^:@]+)\.(?<server>localhost:\d+|s3\.(?<region>[^.]+)\.(backblazeb2\.com|scw\.cloud|amazonaws\.com)"
         + @"|(?<region>[^.]+)\.(digitaloceanspaces|linodeobjects)\.com)$")]

@@ -1,57 +1,59 @@
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// An archive location: a folder (<c>/backup</c>, <c>file:///backup</c>) or <c>s3://BUCKET/PREFIX</c>, optionally with
-/// <c>?endpoint=URL&amp;region=NAME&amp;path-style=off</c>. Addresses are printed, so they contain no credentials. Those come from the
-/// standard AWS credential chain (environment, profile, instance).
+/// An archive location: a folder (<c>/backup</c>, <c>file:///backup</c>), <c>s3://BUCKET/PREFIX</c>, <c>abs://ACCOUNT@CONTAINER/PREFIX</c>,
+/// <c>gs://BUCKET/PREFIX</c> or a URL of another of the <see cref="StoreSchemes"/>. Addresses are printed, so they contain no credentials.
 /// </summary>
 public sealed record StoreAddress
 {
     private StoreAddress(string text) => Text = text;
 
-    /// <summary>The original text.</summary>
+    /// <summary>The original text. Only s3:// keeps its parameters, because those of other schemes may be secret.</summary>
     public string Text { get; }
 
     /// <summary>Full path; null for a bucket.</summary>
     public string? Folder { get; private init; }
 
-    /// <summary>Null for a folder.</summary>
-    public S3Options? Bucket { get; private init; }
+    /// <summary>Null unless the scheme is s3.</summary>
+    public S3Options? Bucket => Location?.S3;
 
     /// <summary>The prefix of all object names; empty for a folder.</summary>
-    public string Prefix { get; private init; } = "";
+    public string Prefix => Location?.Prefix ?? "";
+
+    /// <summary>Null for a folder.</summary>
+    internal StoreLocation? Location { get; private init; }
 
     /// <exception cref="ObjectStoreException">The address is invalid. The message gives the expected form.</exception>
     public static StoreAddress Parse(string text)
     {
         if (text.Length == 0)
-            throw Invalid(text, "expected a folder or s3://BUCKET/PREFIX");
-        var scheme = text.IndexOf("://", StringComparison.Ordinal);
-        if (scheme < 0)
+            throw Invalid(text, "expected a folder, s3://, abs:// or gs://");
+        StoreUrl.RejectConnectionString(text);
+        if (!text.Contains("://", StringComparison.Ordinal))
             return new StoreAddress(text) { Folder = Path.GetFullPath(text) };
+        var url = StoreUrl.TryParse(text) ?? throw StoreUrl.Invalid("not a valid address");
+        if (url.Scheme is not ("file" or "s3"))
+            return new StoreAddress(text.Split('?')[0]) { Location = url.ToLocation() };
+        if (url.Scheme == "s3" && S3Url.IsArn(url.Host))
+            return InBucket(text, url.Host, url.Path, url.Query);
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri))
-            throw Invalid(text, "not a valid address");
-        return uri.Scheme switch
-        {
-            "file" => new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) },
-            "s3" => ParseBucket(text, uri),
-            _ => throw Invalid(text,
-                $"expected a folder, file:// or s3://, not {uri.Scheme}://; "
-                + $"for an S3-compatible server use s3://BUCKET/PREFIX?endpoint={uri.Scheme}://HOST:PORT"),
-        };
+            throw StoreUrl.Invalid("not a valid address");
+        return url.Scheme == "s3" ? ParseBucket(text, uri) : new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) };
     }
 
     /// <summary>Opens the store for writing and probes a server's <see cref="IObjectStore.Protections"/>.</summary>
-    public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation = default) => new RetryingObjectStore(
-        Bucket is null
-            ? FolderObjectStore.Open(Folder!)
-            : await S3ObjectStore.OpenAsync(Bucket with { Retries = retries }, cancellation).ConfigureAwait(false),
-        retries);
+    public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation = default) => Location is null
+        ? new RetryingObjectStore(FolderObjectStore.Open(Folder!), retries)
+        : await (Location with { Retries = retries }).OpenAsync(cancellation).ConfigureAwait(false);
 
     /// <summary>Opens the store without writing to it, so read-only credentials or a read-only mount are enough.</summary>
-    public IObjectStore OpenForReading(RetryPolicy retries) => new RetryingObjectStore(
-        Bucket is null ? FolderObjectStore.OpenForReading(Folder!) : S3ObjectStore.OpenForReading(Bucket with { Retries = retries }),
-        retries);
+    public IObjectStore OpenForReading(RetryPolicy retries) => Location is null
+        ? new RetryingObjectStore(FolderObjectStore.OpenForReading(Folder!), retries)
+        : (Location with { Retries = retries }).OpenForReading();
+
+    internal StoreAddress With(string? accessKey, string? secretKey, Func<HttpMessageHandler>? transport = null) => Location is null
+        ? this
+        : this with { Location = Location with { AccessKey = accessKey, SecretKey = secretKey, Transport = transport } };
 
     private static StoreAddress ParseBucket(string text, Uri uri)
     {
@@ -59,11 +61,12 @@ public sealed record StoreAddress
             throw Invalid(
                 uri.UserInfo.Length > 0 ? $"s3://…@{uri.Host}" : text,
                 "expected s3://BUCKET/PREFIX; credentials come from the environment or a profile, never from the address");
-        var prefix = Uri.UnescapeDataString(uri.AbsolutePath).Trim('/');
         var host = uri.Host.EndsWith(".localhost", StringComparison.Ordinal) ? uri.Authority : uri.Host;
-        var bucket = S3Url.Parse(host, uri.Query.TrimStart('?')).ToOptions() with { Prefix = prefix };
-        return new StoreAddress(text) { Bucket = bucket, Prefix = prefix };
+        return InBucket(text, host, Uri.UnescapeDataString(uri.AbsolutePath), uri.Query.TrimStart('?'));
     }
+
+    private static StoreAddress InBucket(string text, string host, string path, string query) =>
+        new(text) { Location = StoreLocation.Of(S3Url.Parse(host, query).ToOptions() with { Prefix = path.Trim('/') }) };
 
     private static ObjectStoreException Invalid(string text, string reason) => new(ObjectStoreProblem.Invalid, "open", text, reason);
 }

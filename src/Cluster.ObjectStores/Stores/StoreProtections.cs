@@ -27,4 +27,15 @@ public sealed record StoreProtections(bool Creates, bool Replaces, bool ChecksUp
             return lines;
         }
     }
+
+    /// <summary>Rejects a condition that the server would ignore.</summary>
+    internal void Require(string name, PutCondition condition)
+    {
+        if (condition.IsCreate && !Creates)
+            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
+                "the server does not support conditional creation (If-None-Match)");
+        if (condition.Tag is not null && !Replaces)
+            throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "put", name,
+                "the server does not support conditional replacement (If-Match)");
+    }
 }

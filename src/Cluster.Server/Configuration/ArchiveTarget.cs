@@ -12,7 +12,7 @@ public sealed record ArchiveTarget
 
     public required StoreAddress Address { get; init; }
 
-    /// <summary>If null, credentials are looked up as the AWS tools do.</summary>
+    /// <summary>If null, credentials are looked up as the cloud's own tools do.</summary>
     public required string? AccessKey { get; init; }
 
     public required string? SecretKey { get; init; }
@@ -34,22 +34,11 @@ public sealed record ArchiveTarget
     /// <summary>Decrypt the archive in test restores. If empty, only the hashes of an encrypted archive are checked.</summary>
     public required IReadOnlyList<AgeIdentity> TestRestoreIdentities { get; init; }
 
-    public IObjectStore OpenForReading(RetryPolicy retries) => Address.Bucket is { } bucket && AccessKey is not null
-        ? new RetryingObjectStore(
-            S3ObjectStore.OpenForReading(bucket with { AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries }), retries)
-        : Address.OpenForReading(retries);
+    public IObjectStore OpenForReading(RetryPolicy retries) => Address.With(AccessKey, SecretKey).OpenForReading(retries);
 
     /// <summary>Opens the store for an archiver.</summary>
-    public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation)
-    {
-        if (Address.Bucket is not { } bucket) return await Address.OpenAsync(retries, cancellation).ConfigureAwait(false);
-        var options = bucket with
-        {
-            AccessKey = AccessKey, SecretKey = SecretKey, Retries = retries, Transport = Hosting.UploadSockets.CreateHandler,
-        };
-        var store = await S3ObjectStore.OpenAsync(options, cancellation).ConfigureAwait(false);
-        return new RetryingObjectStore(store, retries);
-    }
+    public Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation) =>
+        Address.With(AccessKey, SecretKey, Hosting.UploadSockets.CreateHandler).OpenAsync(retries, cancellation);
 
     /// <summary>Reads every key even if archiving is off, so that mistakes are reported early.</summary>
     internal static ArchiveTarget? Read(SettingsReader reader)
@@ -100,7 +89,7 @@ public sealed record ArchiveTarget
         }
         catch (ObjectStoreException e)
         {
-            throw reader.Wrong(Url, $"a folder or s3://BUCKET/PREFIX ({e.Message})");
+            throw reader.WrongSecret(Url, $"a folder or the URL of a store ({e.Message})");
         }
     }
 

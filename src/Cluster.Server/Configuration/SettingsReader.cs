@@ -94,6 +94,9 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         return new SettingsException($"{Origin(key)}{key}: expected {expected}, got {shown}{line}");
     }
 
+    /// <summary>Quotes neither the value nor its line, which may hold a credential.</summary>
+    public SettingsException WrongSecret(string key, string expected) => new($"{Origin(key)}{key}: expected {expected}");
+
     /// <summary>Adds file and line to an error of <paramref name="check"/>, whose message begins with a key.</summary>
     public void Locating(Action check)
     {

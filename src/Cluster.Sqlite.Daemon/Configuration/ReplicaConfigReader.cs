@@ -7,8 +7,8 @@ namespace Cluster.Node.CommandLine.Sqlite;
 /// <summary>Reads the keys of a replica. At the top level the same keys are defaults. A replica's key wins over its URL.</summary>
 internal static class ReplicaConfigReader
 {
-    /// <summary>Everything except the location.</summary>
-    public static ReplicaOptions ReadShared(YamlSection section)
+    /// <summary>Everything except the location. The keys of other types of store stay unknown, which earns them a warning.</summary>
+    public static ReplicaOptions ReadShared(YamlSection section, string? type = null)
     {
         foreach (string key in (string[])["sse-customer-algorithm", "sse-customer-key", "sse-customer-key-path", "sse-kms-key-id"])
         {
@@ -17,41 +17,76 @@ internal static class ReplicaConfigReader
 
         section.Ignore("sign-payload", "require-content-md5", "concurrency", "auto-recover", "retention-check-interval", "name");
         var age = section.Section("age");
-        return new ReplicaOptions
+        var replica = new ReplicaOptions
         {
             Bucket = section.Text("bucket"),
             Endpoint = section.Text("endpoint"),
+            AgeRecipients = [.. ReadKeys(age, "recipients"), .. ReadKeys(section, "age-recipients")],
+            AgeIdentities = [.. ReadKeys(age, "identities"), .. ReadKeys(section, "age-identities")],
+        };
+        replica = type is not (null or "abs") ? replica : replica with
+        {
+            AccountName = section.Text("account-name"),
+            AccountKey = section.Text("account-key"),
+            SasToken = section.Text("sas-token"),
+            ConnectionString = section.Text("connection-string"),
+        };
+        return type is "abs" or "gs" ? replica : replica with
+        {
             Region = section.Text("region"),
             AccessKeyId = section.Text("access-key-id"),
             SecretAccessKey = section.Text("secret-access-key"),
             ForcePathStyle = section.Flag("force-path-style"),
             SkipVerify = section.Flag("skip-verify") ?? false,
             PartBytes = section.Parse("part-size", "a size such as 16MiB", SizeOf),
-            AgeRecipients = [.. ReadKeys(age, "recipients"), .. ReadKeys(section, "age-recipients")],
-            AgeIdentities = [.. ReadKeys(age, "identities"), .. ReadKeys(section, "age-identities")],
         };
     }
 
     public static ReplicaOptions Read(YamlSection section, ReplicaOptions defaults)
     {
-        var own = ReadShared(section);
-        var location = ReadLocation(section, own.Bucket, defaults.Bucket);
-        var replica = Complete(Complete(own with { Path = location.Path, Bucket = location.Bucket }, location), defaults);
-        return replica with { SkipVerify = section.Flag("skip-verify") ?? replica.SkipVerify };
+        var location = ReadLocation(section, section.Text("bucket"), defaults.Bucket);
+        var own = ReadShared(section, location.Type);
+        own = own with
+        {
+            Scheme = location.Scheme, Bucket = location.Bucket, Path = location.Path, Parameters = location.Parameters,
+            Endpoint = own.Endpoint ?? location.Endpoint,
+        };
+        var replica = Complete(Complete(own, location), defaults);
+        return replica.Type == "s3" ? replica with { SkipVerify = section.Flag("skip-verify") ?? replica.SkipVerify } : replica;
     }
 
-    public static ReplicaOptions Complete(ReplicaOptions replica, ReplicaOptions defaults) => replica with
+    /// <summary>A replica takes only the defaults of its own type of store.</summary>
+    public static ReplicaOptions Complete(ReplicaOptions replica, ReplicaOptions defaults)
     {
-        Endpoint = replica.Endpoint ?? defaults.Endpoint,
-        Region = replica.Region ?? defaults.Region,
-        AccessKeyId = replica.AccessKeyId ?? defaults.AccessKeyId,
-        SecretAccessKey = replica.SecretAccessKey ?? defaults.SecretAccessKey,
-        ForcePathStyle = replica.ForcePathStyle ?? defaults.ForcePathStyle,
-        SkipVerify = replica.SkipVerify || defaults.SkipVerify,
-        PartBytes = replica.PartBytes ?? defaults.PartBytes,
-        AgeRecipients = replica.AgeRecipients.Count > 0 ? replica.AgeRecipients : defaults.AgeRecipients,
-        AgeIdentities = replica.AgeIdentities.Count > 0 ? replica.AgeIdentities : defaults.AgeIdentities,
-    };
+        replica = replica with
+        {
+            AgeRecipients = replica.AgeRecipients.Count > 0 ? replica.AgeRecipients : defaults.AgeRecipients,
+            AgeIdentities = replica.AgeIdentities.Count > 0 ? replica.AgeIdentities : defaults.AgeIdentities,
+        };
+        var secrets = replica.AzureSecret is null ? defaults : replica;
+        return replica.Type switch
+        {
+            "s3" => replica with
+            {
+                Endpoint = replica.Endpoint ?? defaults.Endpoint,
+                Region = replica.Region ?? defaults.Region,
+                AccessKeyId = replica.AccessKeyId ?? defaults.AccessKeyId,
+                SecretAccessKey = replica.SecretAccessKey ?? defaults.SecretAccessKey,
+                ForcePathStyle = replica.ForcePathStyle ?? defaults.ForcePathStyle,
+                SkipVerify = replica.SkipVerify || defaults.SkipVerify,
+                PartBytes = replica.PartBytes ?? defaults.PartBytes,
+            },
+            "abs" => replica with
+            {
+                Endpoint = replica.Endpoint ?? (secrets.ConnectionString is null ? defaults.Endpoint : null),
+                AccountName = replica.AccountName ?? defaults.AccountName,
+                AccountKey = secrets.AccountKey,
+                SasToken = secrets.SasToken,
+                ConnectionString = secrets.ConnectionString,
+            },
+            _ => replica,
+        };
+    }
 
     public static ReplicaOptions ParseUrl(string url) => ReplicaOptions.Parse(url) is var replica && replica.Bucket is null
         ? replica with { Path = SqliteConfig.ExpandPath(replica.Path) }
@@ -75,8 +110,13 @@ internal static class ReplicaConfigReader
         return (type ?? (bucket is null ? "file" : "s3")) switch
         {
             "file" => ParseUrl(path ?? throw section.Error("url", "url or path is required")),
-            "s3" => new() { Path = path ?? "", Bucket = bucket ?? defaultBucket ?? throw section.Error("bucket", "is required") },
-            _ => throw section.Error("type", $"'{type}' is not supported; the types are file and s3"),
+            "s3" or "abs" or "gs" or "gcs" => new()
+            {
+                Scheme = type == "gcs" ? "gs" : type,
+                Path = path ?? "",
+                Bucket = bucket ?? defaultBucket ?? throw section.Error("bucket", "is required"),
+            },
+            _ => throw section.Error("type", $"'{type}' is not supported; the types are file, s3, abs and gs"),
         };
     }
 

@@ -5,8 +5,9 @@ internal sealed record DatabaseConfig(string Path, ReplicaOptions Replica, Sqlit
 {
     public string MetaPath => Options.MetaPathOf(Path);
 
-    private (string? Endpoint, string? Bucket, string Path) Location =>
-        (Replica.Endpoint, Replica.Bucket, System.IO.Path.GetFullPath($"{(Replica.Bucket is null ? "" : "/./")}{Replica.Path}/"));
+    private (string Type, string? Account, string? Endpoint, string? Bucket, string Path) Location => (
+        Replica.Type, Replica.AccountName ?? Replica.ConnectionString, Replica.Endpoint, Replica.Bucket,
+        System.IO.Path.GetFullPath($"{(Replica.Bucket is null ? "" : "/./")}{Replica.Path}/"));
 
     /// <summary>Null unless this database and another would overwrite each other's files.</summary>
     public string? FindSharing(IEnumerable<DatabaseConfig> others)

@@ -15,7 +15,8 @@ internal static class ReplicationEnvironment
             Path = Get("S3_PATH") ?? System.Net.Dns.GetHostName(),
             Region = Get("S3_REGION") ?? "us-central1",
         };
-        target = WithKeys(target, environment) with
+        target = WithKeys(target, environment);
+        target = target.Type != "s3" ? target : target with
         {
             Endpoint = target.Endpoint ?? endpoint,
             Region = target.Region ?? Get("S3_REGION"),

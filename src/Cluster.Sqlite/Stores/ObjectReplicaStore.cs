@@ -7,7 +7,7 @@ using Cluster.Storage.Sqlite;
 namespace Cluster.Sqlite;
 
 /// <summary>
-/// What the folder and S3 stores share: file names and encryption. Every LTX file of every level passes through the keys here.
+/// What the folder and bucket stores share: file names and encryption. Every LTX file of every level passes through the keys here.
 /// Object names are relative to the replica's root.
 /// </summary>
 internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
@@ -48,6 +48,9 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
         {
             if (LtxFormat.TryParseFileName(item.Name.AsSpan(folder.Length), out var min, out var max))
                 files.Add(new LtxFileInfo(level, min, max, item.Bytes, item.Modified ?? DateTimeOffset.UtcNow));
+            else if (item.Name.EndsWith(".zap.age", StringComparison.Ordinal))
+                throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "list", Address,
+                    $"{item.Name} cannot be read, because .zap.age has no public format for SQLite; a replica consists of .ltx files");
         }
 
         files.Sort((left, right) => (left.MinTxId, left.MaxTxId).CompareTo((right.MinTxId, right.MaxTxId)));

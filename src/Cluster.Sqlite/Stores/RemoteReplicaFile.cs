@@ -20,7 +20,7 @@ internal sealed class RemoteReplicaFile : ReplicaFile
     {
         (_store, _name, Length, _retries) = (store, name, length, retries);
         _head = new byte[Math.Min(length, HeadBytes)];
-        _tag = Fetch(0, _head, cancellation);
+        _tag = length == 0 ? null : Fetch(0, _head, cancellation);
     }
 
     public override long Length { get; }

@@ -85,6 +85,8 @@ internal sealed class ReplicaKeys
         }
         catch (AgeException)
         {
+            if (texts.Any(text => text.Contains("age1pq1", StringComparison.Ordinal) || text.Contains("-PQ-1", StringComparison.Ordinal)))
+                throw new AgeException(AgeProblem.Key, $"invalid {kind}: post-quantum keys are not supported; use an X25519 key");
             throw new AgeException(AgeProblem.Key, $"invalid {kind}: expected the text of an X25519 key, which starts with {prefix}");
         }
     }

@@ -10,9 +10,13 @@ public sealed record ReplicaOptions
     /// <summary>The folder, or the key prefix within the bucket.</summary>
     public string Path { get; init; } = "";
 
+    /// <summary>The store of a <see cref="Bucket"/>: s3 (the default), abs, gs or another of the <see cref="StoreSchemes"/>.</summary>
+    public string? Scheme { get; init; }
+
+    /// <summary>A bucket, the ARN of an S3 access point, or an Azure container.</summary>
     public string? Bucket { get; init; }
 
-    /// <summary>Null: Amazon S3. Without a scheme, local and private hosts use HTTP and all others HTTPS.</summary>
+    /// <summary>Null: the cloud's own. Without a scheme, local and private hosts use HTTP and all others HTTPS.</summary>
     public string? Endpoint { get; init; }
 
     public string? Region { get; init; }
@@ -21,6 +25,18 @@ public sealed record ReplicaOptions
     public string? AccessKeyId { get; init; }
 
     public string? SecretAccessKey { get; init; }
+
+    /// <summary>The Azure storage account.</summary>
+    public string? AccountName { get; init; }
+
+    /// <summary>Without any of Azure's three secrets, Litestream's variables apply, and then the machine's identity.</summary>
+    public string? AccountKey { get; init; }
+
+    /// <summary>Wins over <see cref="AccountKey"/>.</summary>
+    public string? SasToken { get; init; }
+
+    /// <summary>Names Azure's endpoint, account and secret at once. Wins over <see cref="SasToken"/>.</summary>
+    public string? ConnectionString { get; init; }
 
     /// <summary>Null: true if there is an <see cref="Endpoint"/>.</summary>
     public bool? ForcePathStyle { get; init; }
@@ -37,40 +53,62 @@ public sealed record ReplicaOptions
     /// <summary>Secret age keys. Restore and compaction of an encrypted replica need one.</summary>
     public IReadOnlyList<string> AgeIdentities { get; init; } = [];
 
-    /// <summary>Holds a file above 256 KiB while it is uploaded to S3. Null: the system's temporary folder.</summary>
+    /// <summary>Holds a file above 256 KiB while it is uploaded. Null: the system's temporary folder.</summary>
     public string? TemporaryFolder { get; init; }
 
     public RetryPolicy Retries { get; init; } = new();
 
-    internal string Type => Bucket is null ? "file" : "s3";
+    internal IReadOnlyDictionary<string, string>? Parameters { get; init; }
 
-    /// <summary>Parses a folder, a <c>file://</c> URL or an <c>s3://</c> URL.</summary>
+    internal string Type => Scheme?.ToLowerInvariant() ?? (Bucket is null ? "file" : "s3");
+
+    internal string? AzureSecret => NullIfEmpty(ConnectionString) ?? NullIfEmpty(SasToken) ?? NullIfEmpty(AccountKey);
+
+    /// <summary>Parses a folder, a <c>file://</c> URL or a URL of one of the <see cref="StoreSchemes"/>.</summary>
     /// <exception cref="ObjectStoreException">The message names what is wrong.</exception>
     public static ReplicaOptions Parse(string urlOrPath)
     {
-        if (IsUrl(urlOrPath))
-            return ReplicaUrl.Parse(urlOrPath);
+        StoreUrl.RejectConnectionString(urlOrPath);
+        if (StoreUrl.TryParse(urlOrPath) is { } url)
+            return ReplicaUrl.Parse(url);
 
         // A mistyped URL must not become a local folder.
         return ReplicaUrl.MistypedScheme().Match(urlOrPath) is { Success: true } typo
-            ? throw ReplicaUrl.Invalid($"a URL begins with s3:// or file://, not '{typo.Value}'; put ./ before a folder of that name")
+            ? throw ReplicaUrl.Invalid($"a URL begins like s3:// or file://, not '{typo.Value}'; put ./ before a folder of that name")
             : new() { Path = urlOrPath };
     }
 
     /// <summary>The location, without secrets.</summary>
-    public override string ToString() => Bucket is null ? Path : $"s3://{Bucket}/{Path.Trim('/')}";
+    public override string ToString() =>
+        Bucket is null ? Path : $"{Type}://{(Type == "abs" && AccountName is not null ? AccountName + "@" : "")}{Bucket}/{Path.Trim('/')}";
 
-    internal static bool IsUrl(string text) => ReplicaUrl.Pattern().IsMatch(text);
+    internal static bool IsUrl(string text) => StoreUrl.TryParse(text) is not null;
 
     internal ReplicaOptions Below(string relativePath) => this with { Path = System.IO.Path.Join(Path, relativePath) };
 
+    internal StoreLocation ToLocation(Func<string, string?> environment)
+    {
+        var scheme = StoreSchemes.Resolve(Type);
+        if (scheme == "s3")
+            return StoreLocation.Of(ToS3Options(environment));
+        var location = new StoreLocation
+        {
+            Scheme = scheme,
+            Account = NullIfEmpty(AccountName),
+            Bucket = BucketName(),
+            Prefix = KeyPrefix(),
+            Endpoint = NullIfEmpty(Endpoint) is { } endpoint ? StoreUrl.ParseEndpoint(endpoint) : null,
+            AccessKey = NullIfEmpty(AccessKeyId),
+            SecretKey = (scheme == "abs" ? AzureSecret : null) ?? NullIfEmpty(SecretAccessKey),
+            Retries = Retries,
+            Environment = environment,
+            AllowsAnyName = true,
+        };
+        return Parameters is null ? location : location with { Parameters = Parameters };
+    }
+
     internal S3Options ToS3Options(Func<string, string?> environment)
     {
-        var segments = Path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").ToList();
-        if (string.IsNullOrWhiteSpace(Bucket))
-            throw ReplicaUrl.Invalid("the bucket name is empty");
-        if (segments.Contains(".."))
-            throw ReplicaUrl.Invalid("a path in a bucket cannot contain '..'");
         var (key, secret) = (NullIfEmpty(AccessKeyId), NullIfEmpty(SecretAccessKey));
 
         // The SDK reads the AWS_ variables itself, together with the session token.
@@ -82,7 +120,7 @@ public sealed record ReplicaOptions
         var endpoint = NullIfEmpty(Endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
         var url = new S3Url
         {
-            Bucket = Bucket,
+            Bucket = BucketName(),
             Endpoint = endpoint,
             Region = NullIfEmpty(Region),
             ForcePathStyle = ForcePathStyle ?? endpoint is not null,
@@ -91,10 +129,18 @@ public sealed record ReplicaOptions
         };
         return url.ToOptions() with
         {
-            Prefix = string.Join('/', segments), AllowsAnyName = true, AccessKey = key, SecretKey = secret, Retries = Retries,
+            Prefix = KeyPrefix(), AllowsAnyName = true, AccessKey = key, SecretKey = secret, Retries = Retries,
         };
 
         string? Variable(string name) => NullIfEmpty(environment(name));
+    }
+
+    private string BucketName() => string.IsNullOrWhiteSpace(Bucket) ? throw ReplicaUrl.Invalid("the bucket name is empty") : Bucket;
+
+    private string KeyPrefix()
+    {
+        var segments = Path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").ToList();
+        return segments.Contains("..") ? throw ReplicaUrl.Invalid("a path in a bucket cannot contain '..'") : string.Join('/', segments);
     }
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text.Trim();

@@ -15,10 +15,11 @@ internal static class ReplicaSearch
         }
 
         await using var store = (ObjectReplicaStore)ReplicaStore.Open(root);
-        return ReplicasOf((await store.ListObjectsAsync("", cancellation).ConfigureAwait(false)).Select(item => item.Name), depth: 2);
+        var objects = await store.ListObjectsAsync("", cancellation).ConfigureAwait(false);
+        return ReplicasOf(objects.Select(item => item.Name), depth: store.Type == "s3" ? 2 : 3);
     }
 
-    /// <summary>A file is at ltx/LEVEL/NAME in a folder, and at LEVEL/NAME in a bucket.</summary>
+    /// <summary>A file is at LEVEL/NAME on S3, and at ltx/LEVEL/NAME elsewhere.</summary>
     private static List<string> ReplicasOf(IEnumerable<string> files, int depth) =>
     [
         .. files.Select(file => file.Split('/'))

@@ -5,15 +5,15 @@ namespace Cluster.Sqlite;
 /// <summary>Opens the built-in stores, and has the operations that work on any store.</summary>
 public static class ReplicaStore
 {
-    /// <summary>Opens a folder, a <c>file://</c> URL or an <c>s3://</c> URL.</summary>
+    /// <summary>Opens a folder, or a URL with the scheme file, s3, abs, gs or a registered one.</summary>
     public static IReplicaStore Open(string urlOrPath) => Open(ReplicaOptions.Parse(urlOrPath));
 
     /// <summary>Validates the options and the keys. It does not access the replica.</summary>
     public static IReplicaStore Open(ReplicaOptions options)
     {
         var keys = new ReplicaKeys(options.AgeRecipients, options.AgeIdentities);
-        if (options.Bucket is not null)
-            return new S3ReplicaStore(options.ToS3Options(Environment.GetEnvironmentVariable), keys, options.TemporaryFolder);
+        if (options.Type != "file")
+            return new BucketReplicaStore(options.ToLocation(Environment.GetEnvironmentVariable), keys, options.TemporaryFolder);
         return options.Path.Length > 0 ? new FolderReplicaStore(options.Path, keys) : throw ReplicaUrl.Invalid("the path is empty");
     }
 

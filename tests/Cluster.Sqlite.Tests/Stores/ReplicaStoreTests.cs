@@ -27,6 +27,44 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
         await AssertContractAsync(encrypted);
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task Azure_keeps_the_contract_and_leases_in_the_layout_of_Litestream_and_restores_with_a_token_that_only_reads()
+    {
+        using var azurite = new Azurite();
+        var options = ReplicaOptions.Parse(azurite.Create("replicas", "all"));
+        await AssertCloudAsync(options with { AccountKey = azurite.Key }, "litestreamtimestamp");
+        await using var reader = ReplicaStore.Open(options.Below("plain") with { SasToken = azurite.Sas("replicas", writes: false).Query });
+        Assert.Equal(_history.Latest, await _replica.RestoreAsync(store: reader));
+        Assert.Equal(ObjectStoreProblem.Denied, (await Assert.ThrowsAsync<ObjectStoreException>(() => reader.CheckAsync())).Problem);
+    }
+
+    [Fact]
+    public async Task Google_keeps_the_contract_and_leases_in_the_layout_of_Litestream()
+    {
+        using var server = new GoogleImitation();
+        await AssertCloudAsync(ReplicaOptions.Parse(server.Url("all")), "litestream-timestamp");
+    }
+
+    [Fact]
+    public async Task A_registered_scheme_keeps_the_contract_with_encryption_and_leases()
+    {
+        var root = Path.Combine(_replica.Root, "disk");
+        StoreSchemes.Register("own", _ => FolderObjectStore.Open(root));
+        await using var store = ReplicaStore.Open(Encrypted(ReplicaOptions.Parse("own://disk/app")));
+        await AssertContractAsync(store);
+        await AssertLeasesAsync(store);
+        Assert.StartsWith("age-encryption", File.ReadAllText(Assert.Single(Directory.GetFiles(Path.Combine(root, "app/ltx/1")))));
+    }
+
+    [Fact]
+    public async Task A_replica_of_zap_files_is_refused_instead_of_taken_for_empty()
+    {
+        var level = Directory.CreateDirectory(Path.Combine(_replica.Store.Address, "ltx/0")).FullName;
+        File.WriteAllText(Path.Combine(level, "1.zap.age"), "");
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => _replica.RestoreAsync(new() { IfReplicaExists = true }));
+        Assert.Contains("no public format", error.Message);
+    }
+
     [Fact]
     public Task A_lease_in_a_folder_has_one_holder() => AssertLeasesAsync(_replica.Store);
 
@@ -113,6 +151,20 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
             await Assert.ThrowsAsync<ReplicaLeaseException>(() => Task.WhenAll(attempts));
             return await Assert.Single(attempts, attempt => attempt.IsCompletedSuccessfully);
         }
+    }
+
+    private async Task AssertCloudAsync(ReplicaOptions root, string timestampKey)
+    {
+        const string awkward = ".data/my äpp #1+(%41)?.db";
+        await using var encrypted = ReplicaStore.Open(Encrypted(root.Below(awkward)));
+        await AssertContractAsync(encrypted);
+        await AssertLeasesAsync(encrypted);
+        await using var plain = ReplicaStore.Open(root.Below("plain"));
+        await _history.WriteAsync(plain, 2);
+        await using var objects = root.ToLocation(_ => null).OpenForReading();
+        var found = await objects.FindAsync("all/plain/ltx/0/0000000000000001-0000000000000001.ltx");
+        Assert.Equal("2023-11-14T22:13:21Z", found!.Metadata![timestampKey]);
+        Assert.Equal([awkward, "plain"], await ReplicaSearch.FindAsync(root, default));
     }
 
     private async Task AssertContractAsync(IReplicaStore store)

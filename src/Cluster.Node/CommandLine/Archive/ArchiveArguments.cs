@@ -13,7 +13,8 @@ internal sealed class ArchiveArguments
 {
     private readonly Option<string> _from = new("--from")
     {
-        Description = "A folder, or s3://BUCKET/PREFIX[?endpoint=URL&region=NAME&path-style=off].",
+        Description = "A folder, abs://ACCOUNT@CONTAINER/PREFIX, gs://BUCKET/PREFIX, "
+            + "or s3://BUCKET/PREFIX[?endpoint=URL&region=NAME&path-style=off].",
         HelpName = "URL",
         Required = true,
     };

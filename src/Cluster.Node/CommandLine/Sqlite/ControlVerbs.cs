@@ -16,7 +16,7 @@ internal static class ControlVerbs
     public static Command[] Create()
     {
         var wait = new Option<bool>("--wait") { Description = "Returns only when the replica has every earlier commit." };
-        var replica = new Option<string>("--replica") { Description = "A folder, file:// or s3://.", HelpName = "URL", Required = true };
+        var replica = new Option<string>("--replica") { Description = "A folder or a store's URL.", HelpName = "URL", Required = true };
         return
         [
             Post(new("sync", "Syncs a database now.") { wait }, (parsed, body) => body with { Wait = parsed.GetValue(wait) }),

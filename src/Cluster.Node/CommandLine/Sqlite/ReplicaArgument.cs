@@ -10,7 +10,7 @@ internal sealed class ReplicaArgument
 {
     private readonly Argument<string> _source = new("DB_PATH|REPLICA_URL")
     {
-        Description = "A database of the configuration, a replica's folder, a file:// or s3:// URL, or cluster://HOST:HTTP_PORT/NAME.",
+        Description = "A database of the configuration, a replica's folder or URL (s3, abs, gs), or cluster://HOST:HTTP_PORT/NAME.",
     };
 
     private readonly Option<string> _identity = new("--identity")

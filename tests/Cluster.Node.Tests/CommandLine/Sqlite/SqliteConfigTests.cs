@@ -44,6 +44,29 @@ public class SqliteConfigTests
     }
 
     [Fact]
+    public void A_replica_takes_only_the_keys_of_its_type_of_store()
+    {
+        var config = Read("""
+            access-key-id: amazon
+            endpoint: localhost:1
+            account-name: shared
+            sas-token: token
+            dbs:
+              - { path: /a, replica: { url: "abs://own@c/p", account-key: $KEY } }
+              - { path: /b, replica: { type: abs, bucket: c, path: p, region: x } }
+              - { path: /c, replica: { url: "gcs://c/p" } }
+              - { path: /d, replica: { url: "s3://arn:aws:s3:us-east-2:123456789012:accesspoint/c/p" } }
+            """);
+        Assert.Equal(
+            [
+                "abs://own@c/p key localhost:1", "abs://shared@c/p token localhost:1", "gs://c/p  ",
+                "s3://arn:aws:s3:us-east-2:123456789012:accesspoint/c/p amazon localhost:1",
+            ],
+            config.Databases.Select(db => db.Replica).Select(to => $"{to} {to.AccountKey}{to.SasToken}{to.AccessKeyId} {to.Endpoint}"));
+        Assert.Contains("dbs[1].replica.region", Assert.Single(config.Warnings));
+    }
+
+    [Fact]
     public void Unknown_keys_are_named_with_their_line() => Assert.Equal(
         ["f:1: mcp-addr: unknown key, ignored.", "f:2: dbs[0].replica.sync_interval: unknown key, ignored. Did you mean `sync-interval`?"],
         Read("mcp-addr: x\ndbs: [{ path: a, replica: { path: r, sync_interval: 1s } }]").Warnings);

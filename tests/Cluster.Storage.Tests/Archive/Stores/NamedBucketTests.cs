@@ -18,8 +18,10 @@ public sealed class NamedBucketTests(ITestOutputHelper output) : ObjectStoreConf
     public async Task The_bucket_conforms_and_an_archive_in_it_restores()
     {
         using var imitation = Address is null ? new S3Imitation(new S3Vendor()) : null;
-        var options = imitation?.Options ?? StoreAddress.Parse(Address!).Bucket!;
-        await using var store = await S3VendorTests.OpenAsync(options with { PartBytes = PartBytes });
+        var options = imitation?.Options ?? StoreAddress.Parse(Address!).Bucket;
+        await using var store = options is null
+            ? await StoreAddress.Parse(Address!).OpenAsync(new RetryPolicy())
+            : await S3VendorTests.OpenAsync(options with { PartBytes = PartBytes });
         output.WriteLine($"{store.Address} lacks [{string.Join("; ", store.Protections.Missing)}]");
         Assert.Empty(await store.ListAsync("").ToListAsync());
         await using var bench = new UploadBench { Remote = store };

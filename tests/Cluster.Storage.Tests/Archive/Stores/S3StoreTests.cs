@@ -10,6 +10,9 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
 
     protected override int LargeBytes => (2 << 20) + 1;
 
+    /// <summary>s3rver announces one byte and sends none.</summary>
+    protected override bool ServesRangesOfEmptyObjects => false;
+
     [Fact, Trait("Tier", "2")]
     public async Task The_S3_store_conforms_and_reports_its_missing_guarantees()
     {

@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Stores;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
@@ -23,6 +24,14 @@ public sealed class StoreAddressTests
     [InlineData("s3://bucket?regoin=x", "'regoin'")]
     [InlineData("s3://bucket?endpoint=ftp://minio", "the endpoint must be")]
     [InlineData("s3://me:secret@bucket/a", "credentials")]
+    [InlineData("abs://me:secret@container/a", "credentials")]
+    [InlineData("abs://me@container/a?sv=1&sig=secret@", "SAS token")]
+    [InlineData("abs://me@container/a?endpoint=https://host?sig=secret@", "SAS token")]
+    [InlineData("https://host/container?sig=secret@", "abs://ACCOUNT@CONTAINER")]
+    [InlineData("AccountName=me;AccountKey=secret@", "connection string")]
+    [InlineData("gs://secret@bucket", "gs://BUCKET")]
+    [InlineData("gs://bucket?region=x", "endpoint and credentials")]
+    [InlineData("s3://arn:aws:s3::123456789012:accesspoint/many.mrap", "in one region")]
     public void An_invalid_address_is_rejected_without_revealing_its_secret(string text, string named)
     {
         var error = Assert.Throws<ObjectStoreException>(() => StoreAddress.Parse(text));
@@ -58,5 +67,45 @@ public sealed class StoreAddressTests
         var bucket = StoreAddress.Parse(url).Bucket!;
         Assert.Equal(
             ("backups", "a", new Uri("http://localhost:9000"), false), (bucket.Bucket, bucket.Prefix, bucket.Endpoint, bucket.PathStyle));
+    }
+
+    [Fact]
+    public async Task An_access_point_is_reached_under_its_own_host_name_and_region()
+    {
+        using var server = new S3Imitation(new S3Vendor { Region = "eu-west-1" });
+        var route = new ToBucket(server.Endpoint);
+        var address = StoreAddress.Parse("s3://arn:aws:s3:eu-west-1:123456789012:accesspoint/point/a/b?endpoint=http://localhost");
+        await using var store = await address.With("key", "secret", () => route).OpenAsync(new RetryPolicy());
+        Assert.Equal(("a/b", "point-123456789012.localhost", StoreProtections.All), (address.Prefix, route.Host, store.Protections));
+    }
+
+    [Fact]
+    public async Task A_registered_scheme_gets_the_parts_of_its_URL_and_cannot_be_taken_again()
+    {
+        StoreLocation? seen = null;
+        StoreSchemes.Register("Vault", Open);
+        var address = StoreAddress.Parse("vault://me@host:22/a%20b/?token=x%26y");
+        await using var store = await address.OpenAsync(new RetryPolicy());
+        Assert.Equal(("memory", "vault://me@host:22/a b", "x&y"), (store.Address, $"{seen}", seen!.Parameters["token"]));
+        Assert.DoesNotContain("token", address.ToString());
+        Assert.All(["vault", "s3", "file", "a b", ""], name => Assert.Throws<ArgumentException>(() => StoreSchemes.Register(name, Open)));
+
+        IObjectStore Open(StoreLocation location)
+        {
+            seen = location;
+            return new MemoryObjectStore();
+        }
+    }
+
+    private sealed class ToBucket(Uri server) : DelegatingHandler(StoreLocation.DefaultTransport())
+    {
+        public string? Host { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Host = request.RequestUri!.Host;
+            (request.RequestUri, request.Headers.Host) = (new Uri(server, "bucket" + request.RequestUri.PathAndQuery), null);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

@@ -4,28 +4,35 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite;
 
-/// <summary>A replica under the keys <c>PREFIX/LEVEL/</c>, with the level as four hexadecimal digits.</summary>
-internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string? temporaryFolder) : ObjectReplicaStore(keys)
+/// <summary>A replica in an object store. The names of keys and metadata are Litestream's, which differ by store.</summary>
+internal sealed class BucketReplicaStore(StoreLocation location, ReplicaKeys keys, string? temporaryFolder) : ObjectReplicaStore(keys)
 {
     /// <summary>Litestream reads the first, and Hanzo Replicate the second.</summary>
-    private static readonly string[] TimestampHeaders = ["x-amz-meta-litestream-timestamp", "x-amz-meta-replicate-timestamp"];
+    private readonly string[] _timestampHeaders = location.Scheme switch
+    {
+        "s3" => ["x-amz-meta-litestream-timestamp", "x-amz-meta-replicate-timestamp"],
+        "abs" => ["litestreamtimestamp", "replicatetimestamp"],
+        _ => ["litestream-timestamp", "replicate-timestamp"],
+    };
 
-    private readonly Lazy<IObjectStore> _reader =
-        new(() => new RetryingObjectStore(S3ObjectStore.OpenForReading(options), options.Retries));
+    private IObjectStore? _reader;
+    private object? _readerLock;
 
     /// <summary>Opening it writes a probe object, which credentials for a restore may not allow.</summary>
     private IObjectStore? _writer;
 
-    public override string Type => "s3";
+    public override string Type => location.Scheme;
 
-    public override string Address => $"s3://{options.Bucket}/{options.Prefix}";
+    public override string Address => location.ToString();
 
-    public override string Prefix { get; } = options.Prefix.Length == 0 ? "" : options.Prefix + "/";
+    public override string Prefix { get; } = location.Prefix.Length == 0 ? "" : location.Prefix + "/";
+
+    private IObjectStore Reader => LazyInitializer.EnsureInitialized(ref _reader, ref _readerLock, location.OpenForReading);
 
     public override async Task<DateTimeOffset> GetTimestampAsync(LtxFileInfo file, CancellationToken cancellation = default)
     {
-        var found = await _reader.Value.FindAsync(Prefix + NameOf(file), cancellation).ConfigureAwait(false);
-        foreach (var header in TimestampHeaders)
+        var found = await Reader.FindAsync(Prefix + NameOf(file), cancellation).ConfigureAwait(false);
+        foreach (var header in _timestampHeaders)
         {
             if (DateTimeOffset.TryParse(found?.Metadata?.GetValueOrDefault(header), CultureInfo.InvariantCulture, out var time))
                 return time;
@@ -45,8 +52,8 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
 
     public override async ValueTask DisposeAsync()
     {
-        if (_reader.IsValueCreated)
-            await _reader.Value.DisposeAsync().ConfigureAwait(false);
+        if (_reader is not null)
+            await _reader.DisposeAsync().ConfigureAwait(false);
         if (_writer is not null)
             await _writer.DisposeAsync().ConfigureAwait(false);
     }
@@ -57,13 +64,13 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
         {
             try
             {
-                var opened = await S3ObjectStore.OpenAsync(options, cancellation).ConfigureAwait(false);
-                if (Interlocked.CompareExchange(ref _writer, new RetryingObjectStore(opened, options.Retries), null) is not null)
+                var opened = await location.OpenAsync(cancellation).ConfigureAwait(false);
+                if (Interlocked.CompareExchange(ref _writer, opened, null) is not null)
                     await opened.DisposeAsync().ConfigureAwait(false);
             }
-            catch (ObjectStoreException error) when (error.IsTransient && attempt < options.Retries.Attempts)
+            catch (ObjectStoreException error) when (error.IsTransient && attempt < location.Retries.Attempts)
             {
-                await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
+                await Task.Delay(location.Retries.DelayAfter(attempt), location.Retries.Time, cancellation).ConfigureAwait(false);
             }
         }
 
@@ -71,17 +78,17 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
     }
 
     protected override Task<List<StoredObject>> ListObjectsAsync(string folder, string after, CancellationToken cancellation) =>
-        _reader.Value.ListAfterAsync(Prefix + folder, after.Length == 0 ? "" : Prefix + after, cancellation)
+        Reader.ListAfterAsync(Prefix + folder, after.Length == 0 ? "" : Prefix + after, cancellation)
             .Select(item => item with { Name = item.Name[Prefix.Length..] })
             .ToListAsync(cancellation).AsTask();
 
     protected override IReplicaFile OpenObjectForRanges(LtxFileInfo file, CancellationToken cancellation) =>
-        new RemoteReplicaFile(_reader.Value, Prefix + NameOf(file), file.Bytes, options.Retries, cancellation);
+        new RemoteReplicaFile(Reader, Prefix + NameOf(file), file.Bytes, location.Retries, cancellation);
 
-    protected override string FolderOf(int level) => $"{level:x4}/";
+    protected override string FolderOf(int level) => Type == "s3" ? $"{level:x4}/" : $"ltx/{level}/";
 
     protected override Stream OpenObject(string name, CancellationToken cancellation) =>
-        new ResumingDownload(_reader.Value, Prefix + name, options.Retries, cancellation);
+        new ResumingDownload(Reader, Prefix + name, location.Retries, cancellation);
 
     protected override async Task<(bool Written, long Bytes)> PutAsync(
         LtxFileInfo file, Action<Stream> write, bool replace, CancellationToken cancellation)
@@ -93,7 +100,7 @@ internal sealed class S3ReplicaStore(S3Options options, ReplicaKeys keys, string
         var content = await WorkerPool.Shared.RunAsync(() =>
         {
             write(spool);
-            return ObjectContent.FromStreams(spool.OpenRead, TimestampHeaders.ToDictionary(header => header, _ => time));
+            return ObjectContent.FromStreams(spool.OpenRead, _timestampHeaders.ToDictionary(header => header, _ => time));
         }, cancellation).ConfigureAwait(false);
         if (!replace && !objects.Protections.Creates && await objects.FindAsync(name, cancellation).ConfigureAwait(false) is not null)
             return (false, content.Length);

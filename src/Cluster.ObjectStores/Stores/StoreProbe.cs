@@ -2,20 +2,47 @@ using System.Security.Cryptography;
 
 namespace Cluster.Storage.Archive.Stores;
 
+/// <summary>A store on a server whose protections are found by trying them.</summary>
+internal interface IProbedStore : IObjectStore
+{
+    /// <summary>Well-formed, but of no object.</summary>
+    string UnusedTag { get; }
+
+    Task PutWithDigestAsync(string name, ObjectContent content, byte[] md5, CancellationToken cancellation);
+
+    /// <summary>Runs the probe, and keeps its result as the store's protections.</summary>
+    Task ProbeAsync(CancellationToken cancellation);
+}
+
 /// <summary>
 /// Tests a server with a probe object: reads, writes, conditional puts, upload verification and listings. A server that ignores a condition
 /// overwrites the probe and is detected. Without permission to delete, each start leaves a few bytes behind.
 /// </summary>
-internal static class S3Probe
+internal static class StoreProbe
 {
-    private static readonly PutCondition WrongTag = PutCondition.IfTag("\"00000000000000000000000000000000\"");
+    /// <summary>Probes a built-in store, and disposes it if that fails.</summary>
+    public static async Task<T> PrepareAsync<T>(T store, CancellationToken cancellation) where T : IObjectStore
+    {
+        try
+        {
+            if (store is IProbedStore probed)
+                await probed.ProbeAsync(cancellation).ConfigureAwait(false);
+            return store;
+        }
+        catch
+        {
+            await store.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
 
-    public static async Task<StoreProtections> RunAsync(S3ObjectStore store, string prefix, CancellationToken cancellation)
+    public static async Task<StoreProtections> RunAsync(IProbedStore store, string prefix, CancellationToken cancellation)
     {
         var name = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
         var first = RandomNumberGenerator.GetBytes(32);
         var put = await store.PutAsync(name, ObjectContent.FromBytes(first), PutCondition.None, cancellation).ConfigureAwait(false);
-        var tagIsMd5 = S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
+        var s3 = store as S3ObjectStore;
+        var tagIsMd5 = s3 is not null && S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
         try
         {
             if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan()
@@ -26,12 +53,15 @@ internal static class S3Probe
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;
             var verifies = await RefusesWrongDigestAsync(store, name + "-digest", cancellation).ConfigureAwait(false);
-            store.Dialect = new S3Dialect { ComparesTags = tagIsMd5 && !verifies };
+            s3?.Dialect = new S3Dialect { ComparesTags = tagIsMd5 && !verifies };
             var creates = await TryPutAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false) == false;
             var replaces = await ReplacesAsync(store, name, cancellation).ConfigureAwait(false);
-            if (replaces && await TryPutAsync(store, name + "-missing", WrongTag, cancellation).ConfigureAwait(false) == true)
+            if (replaces
+                && await TryPutAsync(store, name + "-missing", PutCondition.IfTag(store.UnusedTag), cancellation)
+                    .ConfigureAwait(false) == true)
             {
-                store.Dialect = store.Dialect with { MatchesMissing = true };
+                s3?.Dialect = s3.Dialect with { MatchesMissing = true };
+                replaces = s3 is not null;
                 await DeleteAsync(store, name + "-missing", cancellation).ConfigureAwait(false);
             }
 
@@ -43,11 +73,11 @@ internal static class S3Probe
         }
     }
 
-    private static async Task<bool> RefusesWrongDigestAsync(S3ObjectStore store, string name, CancellationToken cancellation)
+    private static async Task<bool> RefusesWrongDigestAsync(IProbedStore store, string name, CancellationToken cancellation)
     {
         try
         {
-            await S3Errors.GuardAsync("put", name, PutAsync, cancellation).ConfigureAwait(false);
+            await store.PutWithDigestAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), cancellation).ConfigureAwait(false);
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Mismatch or ObjectStoreProblem.Invalid)
         {
@@ -64,18 +94,16 @@ internal static class S3Probe
         }
 
         return false;
-
-        Task<PutResult> PutAsync() =>
-            store.PutWholeAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), PutCondition.None, cancellation);
     }
 
     /// <summary>The server must reject a wrong tag and accept the right one, quoted or else unquoted.</summary>
-    private static async Task<bool> ReplacesAsync(S3ObjectStore store, string name, CancellationToken cancellation)
+    private static async Task<bool> ReplacesAsync(IProbedStore store, string name, CancellationToken cancellation)
     {
         foreach (var bare in new[] { false, true })
         {
-            store.Dialect = store.Dialect with { BareTags = bare };
-            if (await TryPutAsync(store, name, WrongTag, cancellation).ConfigureAwait(false) != false
+            if (store is S3ObjectStore s3)
+                s3.Dialect = s3.Dialect with { BareTags = bare };
+            if (await TryPutAsync(store, name, PutCondition.IfTag(store.UnusedTag), cancellation).ConfigureAwait(false) != false
                 || await store.FindAsync(name, cancellation).ConfigureAwait(false) is not { Tag: { } tag })
                 return false;
             if (await TryPutAsync(store, name, PutCondition.IfTag(tag), cancellation).ConfigureAwait(false) == true)
@@ -86,7 +114,7 @@ internal static class S3Probe
     }
 
     /// <summary>Returns whether the object was written, or null if the server reports the condition as unsupported.</summary>
-    private static async Task<bool?> TryPutAsync(S3ObjectStore store, string name, PutCondition condition, CancellationToken cancellation)
+    private static async Task<bool?> TryPutAsync(IProbedStore store, string name, PutCondition condition, CancellationToken cancellation)
     {
         try
         {
@@ -100,7 +128,7 @@ internal static class S3Probe
 
     private static ObjectContent RandomContent() => ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32));
 
-    private static async Task DeleteAsync(S3ObjectStore store, string name, CancellationToken cancellation)
+    private static async Task DeleteAsync(IProbedStore store, string name, CancellationToken cancellation)
     {
         try
         {

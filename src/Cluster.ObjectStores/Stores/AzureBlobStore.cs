@@ -11,7 +11,7 @@ namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
 /// Stores objects as block blobs, with ETags as tags. Staged blocks are invisible until one conditional request commits their list
-/// (IObjectStore.O1 and O3). A crash leaves uncommitted blocks, which Azure discards after a week.
+/// (IObjectStore.O1, IObjectStore.O3). A crash leaves uncommitted blocks, which Azure discards after a week.
 /// </summary>
 internal sealed class AzureBlobStore : HttpObjectStore
 {

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
 /// Stores objects through the JSON API of Google Cloud Storage, with generations as tags. The server publishes an object when its last byte
-/// has arrived, its MD5 matches and its condition holds (IObjectStore.O1 to O3). A crash leaves an upload session, which expires in a week.
+/// has arrived, its MD5 matches and its condition holds (IObjectStore.O1). A crash leaves an upload session, which expires in a week.
 /// </summary>
 internal sealed class GoogleCloudStore : HttpObjectStore
 {

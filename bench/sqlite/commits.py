@@ -13,6 +13,9 @@ def ask(method, path="", body=None):
     connection = HTTPConnection("127.0.0.1", ports[0])
     connection.request(method, DATABASE + path, body)
     reply = connection.getresponse()
+    if method == "PUT" and reply.status == 503:
+        time.sleep(1)
+        return ask(method)
     assert reply.status < 300, reply.read()
     return json.load(reply)
 

@@ -104,6 +104,21 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_long_query_after_a_commit_does_not_hold_up_the_next_writer()
+    {
+        await StartAsync(Patient with { Statement = 2 * Patience });
+        using var leaves = new CancellationTokenSource();
+        string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE"))).Baton();
+        var waiting = RunAsync(Insert);
+        await RunAsync(Count);
+        var slow = CallAsync(Body(baton, "COMMIT", Endless + "SELECT max(i) FROM n", Count), aborted: leaves.Token);
+        Assert.Equal("1", await waiting.WaitAsync(Patience / 2));
+        await leaves.CancelAsync();
+        await Assert.ThrowsAsync<SqlCallException>(() => slow);
+        Assert.Equal(0, _writer.Sql.Streams);
+    }
+
+    [Fact]
     public async Task An_abandoned_transaction_is_rolled_back_for_the_next_writer()
     {
         await StartAsync(Patient with { IdleTransaction = Short });
@@ -203,10 +218,10 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<string> RunAsync(params string[] requests) => (await CallAsync(Body(null, [.. requests, Close]))).Summary();
 
-    private async Task<JsonElement> CallAsync(string body, Guid? id = null)
+    private async Task<JsonElement> CallAsync(string body, Guid? id = null, CancellationToken aborted = default)
     {
         using var memory = new MemoryLease(MemoryBudget.OfProcess);
         var call = new SqlCall(id ?? Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body), IsCursor: false);
-        return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, default)).Json.Span);
+        return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, aborted)).Json.Span);
     }
 }

@@ -30,7 +30,7 @@ public sealed class LibsqlScenarios(ITestOutputHelper output) : IDisposable
             await StepAsync("use", cluster.All);
             await FailOverAsync(cluster, Signal.Stop);
             for (int kill = 1; kill < Kills; kill++)
-                await (await FailOverAsync(cluster, kill % 4 == 0 ? Signal.Terminate : null)).StartAsync();
+                await (await FailOverAsync(cluster, kill % 4 == 1 ? Signal.Terminate : null)).StartAsync();
             var away = await FailOverAsync(cluster, null);
             output.WriteLine(await StepAsync("check", cluster.Living));
 

@@ -58,7 +58,7 @@ internal sealed class PipelineRun(
         }
         catch (StatementException e)
         {
-            return e;
+            return budget.Admit(e);
         }
     }
 
@@ -153,6 +153,7 @@ internal sealed class PipelineRun(
     private void StartClock()
     {
         cancellation.ThrowIfCancellationRequested();
+        SqlThreads.PassOnNext();
         _deadline = Math.Min(SqlLimits.After(limits.Statement), stream.TransactionDeadline);
     }
 

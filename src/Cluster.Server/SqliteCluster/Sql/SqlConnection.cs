@@ -14,8 +14,12 @@ internal sealed class SqlConnection : IDisposable
     private const int StepsPerCheck = 200;
     private const int MessageLengthMax = 1000;
 
+    private static readonly string[] ResetSql =
+        [$"REPLACE INTO temp.{SqlRules.OwnTable}(rowid) VALUES(0)", $"DELETE FROM temp.{SqlRules.OwnTable} WHERE 0"];
+
     private readonly SqliteConnection _connection;
     private readonly sqlite3 _db;
+    private readonly List<sqlite3_stmt> _resets = [];
     private Func<bool>? _mustStop;
     private Func<bool>? _mayCommit;
     private string? _refusal;
@@ -40,6 +44,8 @@ internal sealed class SqlConnection : IDisposable
             foreach (string pragma in (string[])["synchronous=OFF", "wal_autocheckpoint=0", "foreign_keys=ON"])
                 _connection.Execute("PRAGMA " + pragma);
             _connection.Execute(mayWrite ? $"CREATE TEMP TABLE {SqlRules.OwnTable}(v)" : "PRAGMA query_only=ON");
+            foreach (string sql in mayWrite ? ResetSql : [])
+                _resets.Add(sqlite3_prepare_v2(_db, sql, out var reset) == SQLITE_OK ? reset : throw new IOException(Error().Message));
             _connection.SetBusyTimeout(TimeSpan.Zero);
             if (sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _) != SQLITE_OK)
                 throw new IOException("this SQLite library has no defensive mode");
@@ -123,14 +129,17 @@ internal sealed class SqlConnection : IDisposable
         if (_hasState || !IsAutocommit) return false;
         if (!_hasWritten) return true;
         (_isOwnSql, _hasWritten) = (true, false);
-        const string table = "temp." + SqlRules.OwnTable;
-        int code = sqlite3_exec(_db, $"REPLACE INTO {table}(rowid) VALUES(0); DELETE FROM {table} WHERE 0");
+        bool isReset = _resets.TrueForAll(reset => sqlite3_step(reset) == SQLITE_DONE && sqlite3_reset(reset) == SQLITE_OK);
         _isOwnSql = false;
-        return code == SQLITE_OK;
+        return isReset;
     }
 
     /// <summary>Rolls back.</summary>
-    public void Dispose() => _connection.Dispose();
+    public void Dispose()
+    {
+        _resets.ForEach(reset => reset.Dispose());
+        _connection.Dispose();
+    }
 
     private bool OnCommit()
     {

@@ -38,7 +38,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             string? baton = stream.IsClosed ? null : RandomNumberGenerator.GetHexString(BatonDigits);
             var json = HranaReply.Write(database.Id, baton, pipeline.Requests, outcomes, call.IsCursor);
             if (run.MayHaveCommitted) writer.Receipts.Finish(call.Id, json);
-            long? txid = run.NeedsSync ? await SyncAsync(aborted).ConfigureAwait(false) : null;
+            long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
             if (baton is not null) _streams.Park(baton, stream);
             stream = null;
             return new SqlReply(json, txid);

@@ -6,18 +6,39 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>The threads that run SQL. Awaiting this value continues on one of them. A call that waits keeps none.</summary>
 internal readonly struct SqlThreads : INotifyCompletion
 {
-    public static WorkerPool Pool { get; } = new("sql", Math.Max(64, 4 * Environment.ProcessorCount));
+    private static readonly WorkerPool Pool = new("sql", Math.Max(64, 4 * Environment.ProcessorCount));
+
+    [ThreadStatic]
+    private static Action? _next;
 
     public bool IsCompleted => Pool.IsCurrent;
 
     public static SqlThreads Enter() => default;
 
+    /// <summary>Runs work when this thread's call waits or ends. A queue of short writes then needs no wake-up between them.</summary>
+    public static void RunNext(Action work)
+    {
+        if (Pool.IsCurrent && _next is null) _next = work;
+        else Post(work);
+    }
+
+    /// <summary>Call before anything that may take long. Another thread takes the work of <see cref="RunNext"/>.</summary>
+    public static void PassOnNext()
+    {
+        if (Interlocked.Exchange(ref _next, null) is { } work) Post(work);
+    }
+
     public SqlThreads GetAwaiter() => this;
 
-    public void OnCompleted(Action continuation) => Pool.Post(continuation);
+    public void OnCompleted(Action continuation) => Post(continuation);
 
     public void GetResult()
     {
         // The change of thread is the only result.
     }
+
+    private static void Post(Action first) => Pool.Post(() =>
+    {
+        for (var work = first; work is not null; work = Interlocked.Exchange(ref _next, null)) work();
+    });
 }

@@ -43,6 +43,6 @@ internal sealed class WriteTurn
             else _waiting.RemoveFirst();
         }
 
-        if (next is not null) SqlThreads.Pool.Post(next.SetResult);
+        if (next is not null) SqlThreads.RunNext(next.SetResult);
     }
 }

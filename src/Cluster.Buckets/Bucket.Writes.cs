@@ -59,6 +59,8 @@ public sealed partial class Bucket
     public BucketTransaction BeginTransaction(CancellationToken cancellation = default) =>
         Begin(promote: _options.CommitLog is not null, cancellation);
 
+    internal TimeSpan BusyTimeout => _options.BusyTimeout;
+
     internal void ReleaseWriter() => _writer.Release();
 
     /// <summary>One write of a <see cref="WriteGroup"/>.</summary>

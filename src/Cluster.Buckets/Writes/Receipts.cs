@@ -19,6 +19,8 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
     /// <summary>The key of the summary, and the prefix of the receipts' keys.</summary>
     private static ReadOnlySpan<byte> Prefix => [0, 0, 0, 0, 0, 0, 0, 0];
 
+    private TreeWriter Trees => field ??= new(pages);
+
     /// <summary>The entries of the tree that are no changes.</summary>
     public static long CountEntries(IPageReader pages, int root)
     {
@@ -52,21 +54,23 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
         byte[] value = outcome.Failure is BucketException refusal
             ? [.. request.Digest, 1, .. RawBson.Encode(ErrorReply.Of(refusal))]
             : [.. request.Digest, 0, .. outcome.Reply];
-        var trees = new TreeWriter(pages);
-        var summary = Trim(trees, ExpiredPerWrite);
-        trees.Put(root, key, value);
-        Write(trees, summary with { Bytes = summary.Bytes + key.Length + value.Length });
+        var summary = Trim(ExpiredPerWrite);
+        Trees.Put(root, key, value);
+        Write(summary with { Bytes = summary.Bytes + key.Length + value.Length });
     }
 
-    public void RemoveExpired()
+    /// <summary>Returns the bytes that it has freed.</summary>
+    public static long RemoveExpired(BucketTransaction open)
     {
-        var trees = new TreeWriter(pages);
-        if (ReadSummary().Bytes > 0) Write(trees, Trim(trees, int.MaxValue));
+        var receipts = new Receipts(open.Pages, open.Writer.Catalog.Counters.ChangeRoot, open.Writer.Now);
+        var (before, after) = (receipts.ReadSummary(), receipts.Trim(int.MaxValue));
+        if (after != before) receipts.Write(after);
+        return before.Bytes - after.Bytes;
     }
 
     private static long TimeOf(ReadOnlySpan<byte> name) => (long)(BinaryPrimitives.ReadUInt64BigEndian(name) >> 16);
 
-    private Summary Trim(TreeWriter trees, int expiredMax)
+    private Summary Trim(int expiredMax)
     {
         var (horizon, clock, bytes) = ReadSummary();
         for (int removed = 0; bytes > 0; removed++)
@@ -77,7 +81,7 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
             long time = TimeOf(cursor.Key[Prefix.Length..]);
             if (bytes <= BytesMax && (removed >= expiredMax || time > clock - RetainedMillis)) break;
             byte[] oldest = cursor.Key.ToArray();
-            (horizon, bytes) = (Math.Max(horizon, time), bytes - oldest.Length - trees.Remove(root, oldest));
+            (horizon, bytes) = (Math.Max(horizon, time), bytes - oldest.Length - Trees.Remove(root, oldest));
         }
 
         return new Summary(horizon, clock, bytes);
@@ -89,8 +93,8 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
         return stored with { Clock = Math.Max(Math.Max(stored.Clock, stored.Horizon + 1), now.ToUnixTimeMilliseconds()) };
     }
 
-    private void Write(TreeWriter trees, Summary summary) =>
-        trees.Put(root, Prefix, MemoryMarshal.AsBytes(new ReadOnlySpan<Summary>(in summary)), replace: true);
+    private void Write(Summary summary) =>
+        Trees.Put(root, Prefix, MemoryMarshal.AsBytes(new ReadOnlySpan<Summary>(in summary)), replace: true);
 
     private byte[]? Read(ReadOnlySpan<byte> key)
     {

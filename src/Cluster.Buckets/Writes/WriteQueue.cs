@@ -20,12 +20,14 @@ internal sealed class WriteQueue(Action<Action<Bucket>> inTurn, TimeSpan patienc
     /// <summary>Returns the reply as BSON.</summary>
     public async Task<byte[]> RunAsync(BucketWrite write)
     {
+        write.Cancellation.ThrowIfCancellationRequested();
         LinkedListNode<Waiter> place;
         bool wasDraining;
         lock (_gate) (place, wasDraining, _isDraining) = (_waiting.AddLast(new Waiter(write, ++_lastTicket)), _isDraining, true);
         if (!wasDraining) _ = WorkerPool.Shared.RunAsync(Drain);
         Task done = place.Value.Task;
-        await done.WaitAsync(patience, write.Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var limit = wasDraining ? patience : Timeout.InfiniteTimeSpan; // The first waits only for the turn, which has its own limit.
+        await done.WaitAsync(limit, write.Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (done.IsCompleted || !TryWithdraw(place)) return await place.Value.Task.ConfigureAwait(false);
         write.Cancellation.ThrowIfCancellationRequested();
         throw new BucketException(BucketError.Busy, "the bucket is busy with other writes or is catching up");

@@ -10,6 +10,11 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>Transactions below this size are not replaced by a snapshot.</summary>
     public long SnapshotAfterBytes { get; init; } = 16 << 20;
 
-    /// <summary>Whether every node reads the second version of index keys.</summary>
-    public Func<bool> AllowsExactKeys { get; init; } = () => true;
+    public long ChangeBytes { get; init; } = 4 << 20;
+
+    /// <summary>The cluster's time of day, so that one wrong clock expires nothing.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Whether every node reads the second version of index keys, and deltas with copies.</summary>
+    public Func<bool> AllowsNewFormats { get; init; } = () => true;
 }

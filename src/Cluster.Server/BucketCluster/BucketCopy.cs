@@ -24,15 +24,28 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     public static bool IsObsolete(string folder, PageLogHead head) =>
         Directory.Exists(folder) && !(BucketLog.Exists(head) && File.Exists(PathOf(folder, head.ClearedIn)));
 
-    public static bool IsDamage(Exception e) => e is BucketException { Error: BucketError.Corrupt or BucketError.Failed }
-        or StorageFailedException { Failure: StorageFailure.Io };
-
     /// <summary>The bucket, if it has everything up to that head.</summary>
     public Bucket? At(PageLogHead head, bool local) =>
         _opened is { } open && (local || open.IsChecked)
         && (open.ClearedIn, open.Bucket.Sequence).CompareTo((head.ClearedIn, head.Position)) >= 0
             ? open.Bucket
             : null;
+
+    /// <summary>Catches up to a head, from this node's replica if that has it, which saves the round trips to the leader.</summary>
+    public Bucket Reach(PageLogHead head, bool local)
+    {
+        if (local || _opened is not { IsChecked: true } open || open.ClearedIn != head.ClearedIn) return CatchUp(local);
+        try
+        {
+            CatchUp(local: true);
+        }
+        catch (PageLogException e)
+        {
+            context.Logger.LogDebug("The local replica cannot be read: {Problem}", e.Message);
+        }
+
+        return At(head, local: false) ?? CatchUp(local: false);
+    }
 
     /// <param name="local">Read this node's replica of the shard, which may be behind the copy.</param>
     public Bucket CatchUp(bool local)
@@ -47,7 +60,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             {
                 context.Logger.LogDebug("The log was trimmed during the read: {Problem}", e.Message);
             }
-            catch (Exception e) when ((e is BucketException { Error: not BucketError.Busy } || IsDamage(e)) && attempt < AttemptsMax)
+            catch (Exception e) when ((e is BucketException { Error: not BucketError.Busy } || WriteGroup.IsDamage(e)) && attempt < AttemptsMax)
             {
                 Rebuild(e);
             }
@@ -119,7 +132,8 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         var options = new BucketOptions
         {
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
-            NewIndexes = () => context.AllowsExactKeys() ? KeyVersion.Second : KeyVersion.First,
+            NewIndexes = () => context.AllowsNewFormats() ? KeyVersion.Second : KeyVersion.First,
+            AllowsCopies = context.AllowsNewFormats, ChangeBytes = context.ChangeBytes, Time = context.Time,
             // The most copies that may be open then take a sixteenth of the memory.
             CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 4096, 1 << 20, 8 << 20),
         };

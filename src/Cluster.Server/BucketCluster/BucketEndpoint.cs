@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics;
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Topology;
 using Cluster.Buckets;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
@@ -64,26 +65,26 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
                 ObjectDisposedException => "this node has closed its copy of the bucket; repeat the request",
                 _ => e.Message,
             };
-            var reply = new BsonDocument { ["error"] = message, ["code"] = code };
-            if (e is BucketException { DocumentIndex: { } index }) reply["documentIndex"] = index;
-            await ReplyAsync(reply).ConfigureAwait(false);
+            var error = e is BucketException known && known.Error == code ? known : new BucketException(code, message);
+            await ReplyAsync(ErrorReply.Of(error)).ConfigureAwait(false);
         }
     }
 
-    private static (int Status, string Code)? Classify(Exception e) => e switch
+    private static (int Status, BucketError Code)? Classify(Exception e) => e switch
     {
         BadHttpRequestException bad =>
-            (bad.StatusCode, bad.StatusCode == Status404NotFound ? "NotFound" : nameof(BucketError.InvalidInput)),
+            (bad.StatusCode, bad.StatusCode == Status404NotFound ? BucketError.NotFound : BucketError.InvalidInput),
+        BucketException { Error: BucketError.Busy } => (Status503ServiceUnavailable, BucketError.Unavailable),
         BucketException { Error: var error } => (error switch
         {
             BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
             BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
-            BucketError.ChangeGap => Status410Gone,
+            BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
             _ => Status503ServiceUnavailable,
-        }, error.ToString()),
-        UnknownOutcomeException => (Status504GatewayTimeout, "UnknownOutcome"),
+        }, error),
+        UnknownOutcomeException => (Status504GatewayTimeout, BucketError.UnknownOutcome),
         IOException or StorageException or UnauthorizedAccessException or OperationCanceledException or ObjectDisposedException =>
-            (Status503ServiceUnavailable, "Unavailable"),
+            (Status503ServiceUnavailable, BucketError.Unavailable),
         _ => null,
     };
 
@@ -103,7 +104,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         if (request.Command == BucketRequest.List)
             await ListAsync(Caller.Of(context)).ConfigureAwait(false);
         else if (BucketCommands.Reads.Contains(request.Command))
-            await ReadAsync(request, await ParseAsync(request, body).ConfigureAwait(false)).ConfigureAwait(false);
+            await ReadAsync(request, await ParseAsync(request.Parse, body).ConfigureAwait(false)).ConfigureAwait(false);
         else
             await WriteAsync(request, body).ConfigureAwait(false);
     }
@@ -115,8 +116,8 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         await ReplyAsync(new BsonDocument("buckets", new BsonArray(shown))).ConfigureAwait(false);
     }
 
-    private Task<BucketCommand> ParseAsync(BucketRequest request, ReadOnlyMemory<byte> body) =>
-        body.Length <= SmallBodyBytes ? Task.FromResult(request.Parse(body)) : Buckets.RunBlockingAsync(() => request.Parse(body), Aborted);
+    private Task<T> ParseAsync<T>(Func<ReadOnlyMemory<byte>, T> parse, ReadOnlyMemory<byte> body) =>
+        body.Length <= SmallBodyBytes ? Task.FromResult(parse(body)) : Buckets.Readers.RunAsync(() => parse(body), Aborted);
 
     private async Task WriteAsync(BucketRequest request, ReadOnlyMemory<byte> body)
     {
@@ -125,18 +126,34 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
             throw new BadHttpRequestException($"this would delete the whole bucket; to delete documents, POST to {Path}/{name}/delete");
         // This read also waits for an election, so the write is not forwarded to a leader that is gone.
         var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
-        if (isDrop ? head.Position == 0 : !BucketLog.Exists(head) && !BucketCommands.MayCreate(request.Command)) throw NoBucket(name);
+        if (isDrop ? head.Position == 0 : request.Command == "vacuum" && !BucketLog.Exists(head)) throw NoBucket(name);
         if (await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
-        var command = isDrop ? null : await ParseAsync(request, body).ConfigureAwait(false);
-        if (head.Position == 0) await Buckets.RegisterAsync(name).ConfigureAwait(false);
+        var write = isDrop || request.Command == "vacuum" ? null : await AdmitAsync(request, body, head).ConfigureAwait(false);
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
-            var change = command is null ? bucket.DeleteAsync() : bucket.WriteAsync(head, copy => reply = command(copy, Aborted).Single());
-            await change.ConfigureAwait(false);
+            if (isDrop) await bucket.DeleteAsync().ConfigureAwait(false);
+            else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
+            else reply = await bucket.WriteAsync(head, write).ConfigureAwait(false);
             Buckets.Peers.WakeReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
         }).ConfigureAwait(false);
-        await SendAsync([reply], isAll: true).ConfigureAwait(false);
+        await SendAsync([reply], isAll: true, request.Form).ConfigureAwait(false);
+    }
+
+    /// <summary>Parses a write, and puts its bucket on the lists that must have it first.</summary>
+    private async Task<BucketWrite> AdmitAsync(BucketRequest request, ReadOnlyMemory<byte> body, PageLogHead head)
+    {
+        var (write, mayCreate, setsExpiry) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
+        if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
+        if (write.Request is not null && resp.Topology.Level < FeatureLevels.PeerRequests)
+        {
+            throw new BucketException(BucketError.Unavailable, $"a write with a {RequestStamp.Parameter} needs feature level "
+                + $"{FeatureLevels.PeerRequests}; upgrade all nodes and run `cluster level raise`");
+        }
+
+        if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
+        if (setsExpiry) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);
+        return write;
     }
 
     private async Task ReadAsync(BucketRequest request, BucketCommand command)
@@ -168,28 +185,13 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
     }
 
     /// <summary>Returns whether there was any result.</summary>
-    private async Task<bool> StreamAsync(BucketRequest request, Bucket bucket, BucketCommand command)
-    {
-        using var results = Results().GetEnumerator();
-        for (bool isFirst = true; ; isFirst = false)
+    private Task<bool> StreamAsync(BucketRequest request, Bucket bucket, BucketCommand command) =>
+        Buckets.Readers.StreamAsync(command, bucket, (some, isAll) =>
         {
-            var some = await Buckets.RunBlockingAsync(() => Bucket.ReadSome(results), Aborted).ConfigureAwait(false);
-            if (some.Count == 0) return !isFirst;
-            bool isLast = some.Sum(document => document.Length) < Bucket.BytesPerAsyncRead;
-            await SendAsync(some, isAll: isFirst && isLast, request.Form).ConfigureAwait(false);
-            if (isLast) return true;
-        }
-
-        IEnumerable<byte[]> Results()
-        {
-            foreach (byte[] result in command(bucket, Aborted))
-            {
-                yield return request.Command != "status"
-                    ? result
-                    : RawBson.Encode(RawBson.Decode(result).Add("shard", Buckets.ShardOf(request.Bucket).Shard));
-            }
-        }
-    }
+            if (request.Command == "status")
+                some[0] = RawBson.Encode(RawBson.Decode(some[0]).Add("shard", Buckets.ShardOf(request.Bucket).Shard));
+            return SendAsync(some, isAll, request.Form);
+        }, Aborted);
 
     private Task ReplyAsync(BsonDocument reply) => SendAsync([RawBson.Encode(reply)], isAll: true);
 

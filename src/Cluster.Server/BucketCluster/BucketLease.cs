@@ -59,11 +59,11 @@ internal sealed class BucketLease : IDisposable
         var (transactions, snapshots) = (Head.Levels[BucketLog.TransactionLevel], Head.Levels[BucketLog.SnapshotLevel]);
         long weight = transactions.Bytes + (transactions.End - transactions.Start) * EntryWeight;
         if (weight <= Math.Max(snapshots.Bytes, _context.SnapshotAfterBytes) || snapshots.Last == Head.Position) return;
-        _snapshot = WorkerPool.Shared.RunAsync(() =>
-        {
-            if (!_compaction.TryRun(() => Compact(bucket), _lifetime.Token)) _retryAt = Environment.TickCount64 + SnapshotRetryMillis;
-        });
+        _snapshot = CompactAsync(bucket, keepsLast: true);
     }
+
+    /// <summary>After a vacuum, whose own transaction is as large as a snapshot. A failure becomes <see cref="Problem"/>.</summary>
+    public Task ShrinkAsync(Bucket bucket) => _snapshot = CompactAsync(bucket, keepsLast: false);
 
     /// <summary>The mark deletes the bucket in one record. If the rest is interrupted, the next lease finishes it.</summary>
     public void Delete()
@@ -99,15 +99,24 @@ internal sealed class BucketLease : IDisposable
         }
     }
 
-    private void Compact(Bucket bucket)
+    /// <param name="keepsLast">A copy that is one transaction behind, or was just opened, then needs no snapshot.</param>
+    private async Task CompactAsync(Bucket bucket, bool keepsLast)
+    {
+        await _snapshot.ConfigureAwait(false);
+        var compacting = WorkerPool.Shared.RunAsync(() => _compaction.TryRun(() => Compact(bucket, keepsLast), _lifetime.Token));
+        if (!await compacting.ConfigureAwait(false)) _retryAt = Environment.TickCount64 + SnapshotRetryMillis;
+    }
+
+    private void Compact(Bucket bucket, bool keepsLast)
     {
         try
         {
-            long sequence = Append(BucketLog.SnapshotLevel, bucket.ReadWholeBucket());
+            long sequence = Head.Levels[BucketLog.SnapshotLevel].Last;
+            if (sequence < bucket.Sequence) sequence = Append(BucketLog.SnapshotLevel, bucket.ReadWholeBucket());
             AwaitProgress(_writer.TrimAsync(BucketLog.SnapshotLevel, sequence - 1));
-            AwaitProgress(_writer.TrimAsync(BucketLog.TransactionLevel, sequence - 1));
+            AwaitProgress(_writer.TrimAsync(BucketLog.TransactionLevel, keepsLast ? sequence - 1 : sequence));
         }
-        catch (Exception e) when (BucketCopy.IsDamage(e))
+        catch (Exception e) when (WriteGroup.IsDamage(e))
         {
             _damage = e;
             throw;

@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Shards;
 using Cluster.Buckets;
 using Cluster.Node.PageLogs;
 
@@ -12,6 +13,8 @@ internal static class BucketLog
     public const int SnapshotLevel = 9;
 
     public static string NameOf(string bucket) => "bucket/" + bucket;
+
+    public static PageLog Of(ShardRouter router, string bucket) => new(router, PageLogName.ShardOf(router, bucket), NameOf(bucket));
 
     /// <summary>The key of the shard that each deletion of the bucket sets first.</summary>
     public static byte[] DeletionKey(string bucket) => PageLog.FirstEntryKey(NameOf(bucket), DeletionLevel);

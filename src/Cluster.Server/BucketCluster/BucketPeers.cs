@@ -1,5 +1,6 @@
 using System.Net;
 using Cluster.Actors.Shards;
+using Cluster.Buckets;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
@@ -14,6 +15,8 @@ internal sealed class BucketPeers : IDisposable
     public const string TargetHeader = "Cluster-Node";
 
     public const long WakeIntervalMillis = 10_000;
+
+    private const string UserHeader = "Cluster-User";
 
     /// <summary>Normalizing a path would turn the deletion of the document ".." into the deletion of its bucket.</summary>
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
@@ -37,6 +40,7 @@ internal sealed class BucketPeers : IDisposable
         if (request is null) return false;
         // With content, even empty, the client never repeats a request by itself.
         request.Content = new ReadOnlyMemoryContent(body);
+        request.Headers.Add(UserHeader, UserOf(context));
         using var deposed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         try
         {
@@ -50,6 +54,7 @@ internal sealed class BucketPeers : IDisposable
             using var reply = await sending.ConfigureAwait(false);
             if (reply.StatusCode == HttpStatusCode.MisdirectedRequest) return false;
             context.Response.StatusCode = (int)reply.StatusCode;
+            context.Response.Headers[ClusterChannel.ForwardedHeader] = "true";
             context.Response.ContentLength = reply.Content.Headers.ContentLength;
             await reply.Content.CopyToAsync(context.Response.Body).ConfigureAwait(false);
             return true;
@@ -71,6 +76,12 @@ internal sealed class BucketPeers : IDisposable
         bucket.NextWake = Environment.TickCount64 + WakeIntervalMillis;
         foreach (var replica in shard.Replicas) _ = WakeAsync(name, replica.Node);
     }
+
+    /// <summary>The user at the node that the client has reached. Only a link may name another than its own.</summary>
+    public static string UserOf(HttpContext context) =>
+        ReferenceEquals(Caller.Of(context), Caller.Node) && context.Request.Headers[UserHeader] is [{ } user]
+            ? user
+            : Uri.EscapeDataString(Caller.Of(context) is { IsAnonymous: false, User: { } own } ? $"user {own.Rules.Name}" : "anonymous");
 
     /// <summary>The client's only timeout is that of connecting.</summary>
     public static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }

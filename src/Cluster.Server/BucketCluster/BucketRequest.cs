@@ -60,7 +60,25 @@ internal sealed class BucketRequest
 
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
-    public BucketCommand Parse(ReadOnlyMemory<byte> body)
+    /// <summary>For a read or a vacuum.</summary>
+    public BucketCommand Parse(ReadOnlyMemory<byte> body) => BucketCommands.Parse(Command, ReadArguments(body));
+
+    public (BucketWrite Write, bool MayCreate, bool SetsExpiry) ParseWrite(ReadOnlyMemory<byte> body)
+    {
+        var arguments = ReadArguments(body);
+        var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
+        arguments.Remove(RequestStamp.Parameter);
+        var write = new BucketWrite(BucketCommands.ParseWrite(Command, arguments), stamp, _context.RequestAborted);
+        var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
+        // A receipt needs a bucket.
+        return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names.Contains("set-expiry"));
+    }
+
+    private RequestStamp StampOf(BsonValue id, ReadOnlySpan<byte> body) => Guid.TryParse($"{id}", out var uuid) && uuid.Version == 7
+        ? RequestStamp.Of(uuid, BucketPeers.UserOf(_context), $"{Command} {RawTarget(_context)}", body)
+        : throw new BadHttpRequestException($"\"{RequestStamp.Parameter}\" must be a UUID of version 7");
+
+    private BsonDocument ReadArguments(ReadOnlyMemory<byte> body)
     {
         BsonDocument arguments = (IsOneDocument, Command) switch
         {
@@ -79,10 +97,11 @@ internal sealed class BucketRequest
         }
 
         var options = new BucketArguments(arguments);
+        Form = options.Flag("exact") ? JsonForm.Exact : JsonForm.Relaxed;
+        arguments.Remove("exact");
         if (BucketCommands.Reads.Contains(Command))
         {
-            (IsLocal, Form) = (options.Flag("local"), options.Flag("exact") ? JsonForm.Exact : JsonForm.Relaxed);
-            arguments.Remove("exact");
+            IsLocal = options.Flag("local");
             arguments.Remove("local");
         }
 
@@ -92,7 +111,7 @@ internal sealed class BucketRequest
             arguments.Remove("wait");
         }
 
-        return BucketCommands.Parse(Command, arguments);
+        return arguments;
     }
 
     private static BsonValue IdOf(string text) =>

@@ -1,7 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.PageLogs;
-using Cluster.Storage;
 
 namespace Cluster.Node.BucketCluster;
 
@@ -15,21 +14,31 @@ namespace Cluster.Node.BucketCluster;
 internal sealed class ClusterBucket : IAsyncDisposable
 {
     private readonly BucketContext _context;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Lock _gate = new();
+    private readonly BucketTurn _turn;
+    private readonly WriteQueue _writes;
     private readonly BucketCopy _copy;
     private readonly RepeatedStep _following;
     private volatile BucketLease? _lease;
     private bool _hasAppended;
+    private bool _isClosed;
 
-    public ClusterBucket(BucketContext context) =>
+    /// <summary>The head with the highest generation that a write has brought.</summary>
+    private volatile PageLogHead _newest = PageLogHead.Empty;
+
+    public ClusterBucket(BucketContext context)
+    {
         (_context, _copy, _following) = (context, new BucketCopy(context, Append), new RepeatedStep("catching up", context.Logger));
+        _turn = new BucketTurn(context.Timeout, context.Stop);
+        _writes = new WriteQueue(commit => _turn.Run(() => Write(commit)), context.Timeout);
+    }
 
     public bool IsOpen => _copy.IsOpen;
 
     public string? Problem => IsOpen ? _following.Problem ?? _lease?.Problem : null;
 
     /// <summary>Closing it now would wait for work, or abandon a snapshot.</summary>
-    public bool IsBusy => _turn.CurrentCount == 0 || _lease?.IsCompacting == true;
+    public bool IsBusy => _turn.IsTaken || _lease?.IsCompacting == true;
 
     /// <summary>The last one that <see cref="TendAsync"/> has seen.</summary>
     public PageLogHead Head { get; private set; } = PageLogHead.Empty;
@@ -45,17 +54,16 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         for (bool isFirst = true; ; isFirst = false)
         {
-            var bucket = _copy.At(head, local);
-            if (bucket is null) await InTurnAsync(() => bucket = _copy.At(head, local) ?? _copy.CatchUp(local)).ConfigureAwait(false);
+            var bucket = await _turn.FindOrMakeAsync(() => _copy.At(head, local), () => _copy.Reach(head, local)).ConfigureAwait(false);
             try
             {
-                return bucket!.Sequence > 0
+                return bucket.Sequence > 0
                     ? await read(bucket).ConfigureAwait(false)
                     : throw new PageLogException(PageLogProblem.NotFound, $"{_context.Log.Name} was deleted during the read");
             }
-            catch (Exception e) when (BucketCopy.IsDamage(e))
+            catch (Exception e) when (WriteGroup.IsDamage(e))
             {
-                await InTurnAsync(() =>
+                await _turn.RunAsync(() =>
                 {
                     if (_copy.At(head, local) == bucket) Rebuild(e); // Another reader may have been first.
                 }).ConfigureAwait(false);
@@ -64,51 +72,53 @@ internal sealed class ClusterBucket : IAsyncDisposable
         }
     }
 
-    /// <param name="write">Commits at most one transaction.</param>
-    public Task WriteAsync(PageLogHead head, Action<Bucket> write) => ChangeAsync(() =>
+    /// <summary>Returns the reply as BSON. Writes that wait together share a commit.</summary>
+    public Task<byte[]> WriteAsync(PageLogHead head, BucketWrite write)
     {
-        if (_lease?.Damage is { } damage) Rebuild(damage);
-        if (_lease?.HasEnded(head) != false) Acquire();
-        if (BucketLog.IsBeingDeleted(_lease!.Head)) _lease.Delete();
-        var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
-        if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
-        write(bucket);
-        _lease.CompactIfDue(bucket);
-    });
+        lock (_gate)
+            if (head.Generation > _newest.Generation) _newest = head;
+        return _writes.RunAsync(write);
+    }
+
+    /// <summary>Also replaces the log by a snapshot. Writes go on during that.</summary>
+    public async Task<byte[]> VacuumAsync(PageLogHead head, BucketCommand vacuum, CancellationToken cancellation)
+    {
+        await WriteAsync(head, new(open => new("freed", Receipts.RemoveExpired(open)), null, cancellation)).ConfigureAwait(false);
+        var (reply, snapshot) = (Array.Empty<byte>(), Task.CompletedTask);
+        await _turn.RunAsync(() => Write(copy => (reply, snapshot) = (vacuum(copy, cancellation).Single(), _lease!.ShrinkAsync(copy))))
+            .ConfigureAwait(false);
+        await snapshot.ConfigureAwait(false);
+        return reply;
+    }
 
     /// <summary>Takes a new lease, because each deletion needs a generation of its own.</summary>
-    public Task DeleteAsync() => ChangeAsync(() =>
+    public Task DeleteAsync() => _turn.RunAsync(() => Change(() =>
     {
         Acquire();
         _hasAppended = true;
         _lease!.Delete();
         EndLease();
         _copy.Discard();
-    });
+    }));
 
     /// <summary>Applies new transactions of this node's replica to an open copy, or discards a deleted one. Skips a busy bucket.</summary>
-    public async Task TendAsync(PageLogHead local)
+    public Task TendAsync(PageLogHead local)
     {
         Head = local;
         bool isCurrent = _copy.At(local, local: true) is not null && _lease?.HasEnded(local) != true && _following.Problem is null
             && _lease?.Damage is null;
-        if (isCurrent || !await _turn.WaitAsync(0).ConfigureAwait(false)) return;
-        await RunAndReleaseAsync(() => _following.TryRun(() => Tend(local), _context.Stop)).ConfigureAwait(false);
+        return (isCurrent ? null : _turn.TryStart(() => _following.TryRun(() => Tend(local), _context.Stop))) ?? Task.CompletedTask;
     }
 
     /// <summary>Reads the head itself, in its turn, because this node may just have recreated the bucket.</summary>
-    public Task DiscardIfObsoleteAsync() => InTurnAsync(() =>
+    public Task DiscardIfObsoleteAsync() => _turn.RunAsync(() =>
     {
         if (!BucketCopy.IsObsolete(_context.Folder, _context.Log.ReadHeadAsync(_context.Stop).Await())) return;
         EndLease();
         _copy.Discard();
     });
 
-    public async ValueTask DisposeAsync()
-    {
-        await _turn.WaitAsync().ConfigureAwait(false);
-        await RunAndReleaseAsync(Close).ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => new(_turn.RunLastAsync(Close));
 
     private void Tend(PageLogHead local)
     {
@@ -119,8 +129,22 @@ internal sealed class ClusterBucket : IAsyncDisposable
         else _copy.Discard();
     }
 
-    private Task ChangeAsync(Action change) => InTurnAsync(() =>
+    /// <param name="write">Commits at most one transaction.</param>
+    private void Write(Action<Bucket> write) => Change(() =>
     {
+        if (_lease?.Damage is { } damage) Rebuild(damage);
+        if (_lease?.HasEnded(_newest) != false) Acquire(); // I2
+        if (BucketLog.IsBeingDeleted(_lease!.Head)) _lease.Delete();
+        var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
+        _turn.ReportProgress();
+        if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
+        write(bucket);
+        _lease.CompactIfDue(bucket);
+    });
+
+    private void Change(Action change)
+    {
+        ObjectDisposedException.ThrowIf(_isClosed, this); // The queue may ask for a turn for writes that have left it.
         _hasAppended = false;
         for (bool isFirst = true; ; isFirst = false)
         {
@@ -134,13 +158,13 @@ internal sealed class ClusterBucket : IAsyncDisposable
                 EndLease();
                 throw new UnknownOutcomeException(e);
             }
-            catch (Exception e) when (BucketCopy.IsDamage(e))
+            catch (Exception e) when (WriteGroup.IsDamage(e))
             {
                 Rebuild(e);
                 if (!isFirst) throw;
             }
         }
-    });
+    }
 
     private void Append(IEnumerable<ReplicationBatch> batches) => _lease!.Commit(batches, sending: () => _hasAppended = true); // I1
 
@@ -160,26 +184,8 @@ internal sealed class ClusterBucket : IAsyncDisposable
 
     private void Close()
     {
+        _isClosed = true;
         EndLease();
         _copy.Dispose();
     }
-
-    private async Task InTurnAsync(Action work)
-    {
-        if (!await _turn.WaitAsync(_context.Timeout, _context.Stop).ConfigureAwait(false))
-            throw new PageLogException(PageLogProblem.Unavailable, "the bucket is busy with other writes or is catching up");
-        await RunAndReleaseAsync(work).ConfigureAwait(false);
-    }
-
-    private Task RunAndReleaseAsync(Action work) => WorkerPool.Shared.RunAsync(() =>
-    {
-        try
-        {
-            work();
-        }
-        finally
-        {
-            _turn.Release();
-        }
-    });
 }

@@ -37,18 +37,20 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     private readonly OpenBuckets _open;
     private readonly CancellationTokenSource _stop = new();
-    private readonly WorkerPool _readers = new("bucket-reader", Math.Max(32, 2 * Environment.ProcessorCount));
+    private readonly BucketSettings _settings;
+    private readonly TimeProvider _time;
     private readonly RespServices _resp;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
     private readonly Task _following;
 
-    public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, ILoggerFactory logs)
+    public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, TimeProvider time, ILoggerFactory logs)
     {
-        (_resp, _logs, _folder) = (resp, logs, FolderOf(settings));
+        (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
         _open = new OpenBuckets((int)Math.Clamp(Platform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create);
         Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
+        Expiry = new BucketExpiry(this, resp.NodeId, _stop.Token);
         _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
     }
 
@@ -56,10 +58,14 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     public BucketPeers Peers { get; }
 
+    public BucketExpiry Expiry { get; }
+
+    public BucketReaders Readers { get; } = new();
+
     public BodyBudget Bodies { get; } = new(MemoryBudget.OfProcess);
 
-    public IEnumerable<string> Alarms =>
-        from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}";
+    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(
+        from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}");
 
     private ShardRouter Router => _resp.Backend!.Router;
 
@@ -69,14 +75,16 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     public Task UseAsync(string name, Func<ClusterBucket, Task> use) => _open.UseAsync(name, use, _stop.Token);
 
-    /// <inheritdoc cref="ClusterBucket.ReadAsync"/>
-    public async Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null)
+    public async Task<T> UseAsync<T>(string name, Func<ClusterBucket, Task<T>> use)
     {
-        T result = default!;
-        await UseAsync(name, async bucket => result = await bucket.ReadAsync(head, local, read, mayRepeat).ConfigureAwait(false))
-            .ConfigureAwait(false);
-        return result;
+        Task<T>? result = null;
+        await _open.UseAsync(name, bucket => result = use(bucket), _stop.Token).ConfigureAwait(false);
+        return await result!.ConfigureAwait(false);
     }
+
+    /// <inheritdoc cref="ClusterBucket.ReadAsync"/>
+    public Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null) =>
+        UseAsync(name, bucket => bucket.ReadAsync(head, local, read, mayRepeat));
 
     public ShardCell ShardOf(string name) => _resp.Backend!.Directory[PageLogName.ShardOf(Router, name)];
 
@@ -89,18 +97,16 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             ? UseAsync(name, bucket => bucket.DiscardIfObsoleteAsync())
             : Task.CompletedTask;
 
-    /// <summary>Runs a read of a file. Slow scans do not take the threads of writes.</summary>
-    public Task<T> RunBlockingAsync<T>(Func<T> read, CancellationToken cancellation) => _readers.RunAsync(read, cancellation);
+    public Task<List<string>> ReadNamesAsync(string list, PageLogHead head, bool local) => ReadAsync(list, head, local, names =>
+        Readers.RunAsync(names.Find(new BucketQuery { Sort = RawBson.IdName }).Select(name => name[0].AsString).ToList, _stop.Token));
 
     public async Task<List<string>> ListAsync()
     {
         var head = await ReadHeadAsync(Names).ConfigureAwait(false);
         if (!BucketLog.Exists(head)) return [];
-        var sorted = new BucketQuery { Sort = RawBson.IdName };
-        var used = await ReadAsync(Names, head, local: false, names => RunBlockingAsync(names.Find(sorted).ToList, _stop.Token))
-            .ConfigureAwait(false);
+        var used = await ReadNamesAsync(Names, head, local: false).ConfigureAwait(false);
         var existing = new List<string>();
-        foreach (string[] names in used.Select(document => document[0].AsString).Chunk(HeadsPerRound))
+        foreach (string[] names in used.Chunk(HeadsPerRound))
         {
             var heads = await Task.WhenAll(names.Select(name => ReadHeadAsync(name))).ConfigureAwait(false);
             existing.AddRange(names.Where((_, i) => BucketLog.Exists(heads[i])));
@@ -110,7 +116,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     }
 
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
-    public async Task RegisterAsync(string name)
+    public async Task RegisterAsync(string name, string list = Names)
     {
         if (_resp.Topology.Level < FeatureLevels.SystemKeys)
             throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
@@ -119,15 +125,15 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         {
             try
             {
-                var head = await ReadHeadAsync(Names).ConfigureAwait(false);
-                await UseAsync(Names, bucket => bucket.WriteAsync(head, names => names.Replace(name, new BsonDocument(), upsert: true)))
-                    .ConfigureAwait(false);
+                var head = await ReadHeadAsync(list).ConfigureAwait(false);
+                var write = new BucketWrite(names => new("existed", names.Replace(name, new BsonDocument(), upsert: true)));
+                await UseAsync(list, bucket => bucket.WriteAsync(head, write)).ConfigureAwait(false);
                 return;
             }
             catch (Exception e) when (e is UnknownOutcomeException or PageLogException { Problem: PageLogProblem.LeaseLost })
             {
                 if (Environment.TickCount64 - start > _resp.WriteTimeout.TotalMilliseconds)
-                    throw Unavailable($"the bucket was not created: {e.GetBaseException().Message}");
+                    throw Unavailable($"the bucket was not registered: {e.GetBaseException().Message}");
                 await Task.Delay(Random.Shared.Next(50 * attempt), _stop.Token).ConfigureAwait(false);
             }
         }
@@ -143,14 +149,14 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
 
-    private PageLog LogOf(string name) => new(Router, PageLogName.ShardOf(Router, name), BucketLog.NameOf(name));
+    private PageLog LogOf(string name) => BucketLog.Of(Router, name);
 
     private string CopyFolder(string name) => Path.Combine(_folder, FileNames.Encode(name));
 
     private ClusterBucket Create(string name) => new(new BucketContext(
         LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
-        AllowsExactKeys = () => _resp.Topology.Level >= FeatureLevels.PeerRequests,
+        AllowsNewFormats = () => _resp.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
     });
 
     private async Task FollowAsync()

@@ -152,6 +152,8 @@ public sealed record ClusterSettings
 
     public required SqliteClusterSettings Sqlite { get; init; }
 
+    internal BucketCluster.BucketSettings Buckets { get; init; } = new(4 << 20, TimeSpan.FromMinutes(1));
+
     internal TelemetrySettings Telemetry { get; init; } = new();
 
     public required Endpoint Remoting { get; init; }

@@ -137,6 +137,7 @@ public static class SettingsLoader
                 : reader.Size("cluster.memory-limit", MemoryPlan.BytesMin, 1L << 50),
             DataLimit = ClientSettings.DataLimitOf(reader),
             Archive = ArchiveTarget.Read(reader),
+            Buckets = BucketCluster.BucketSettings.Read(reader),
             Sqlite = SqliteClusterSettings.Read(reader),
             Telemetry = TelemetrySettings.Read(reader),
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),

@@ -59,6 +59,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private Lazy<ClusterBuckets>? _buckets;
     private TestRestore? _testRestore;
     private NodeApi? _api;
+    private ExpirySchedule? _bucketExpiry;
     private Timer? _recording;
     private SharedConfigService? _sharedConfig;
     private Listeners? _listeners;
@@ -145,7 +146,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         };
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
         Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
-        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp, _peers, _logs)));
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
+        _bucketExpiry = new ExpirySchedule(_resp, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
@@ -352,6 +354,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await TransferLeadershipsAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
+        if (_bucketExpiry is not null) await _bucketExpiry.DisposeAsync().ConfigureAwait(false);
         if (_buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
         await _becomingReady.ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Node.CommandLine;
@@ -35,9 +36,34 @@ public sealed class BucketVerbTests : IDisposable
     {
         string line = $$"""{"pad":"{{new string('x', 3 << 20)}}"}""";
         string errors = await ImportAsync(2, $"{line}\n{line}\nname,age\n");
-        Assert.Contains("lines 1 to 1 were imported", errors);
+        Assert.Contains("lines 1 to 2 were imported", errors);
         Assert.Contains("line 3", errors);
-        Assert.Equal("""{"count":1}""", await RunAsync(0, "count"));
+        Assert.Equal("""{"count":2}""", await RunAsync(0, "count"));
+    }
+
+    [Fact]
+    public async Task An_array_on_one_line_is_split_and_a_failure_counts_its_documents()
+    {
+        string large = $$"""{"pad":"{{new string('x', 1 << 20)}}"}""";
+        string errors = await ImportAsync(2, $$"""[{{large}},{{large}},{"_id":1},{"_id":1}]""");
+        Assert.Contains("documents 1 to 2 were imported", errors);
+        Assert.Contains("(document 4)", errors);
+        Assert.Equal("""{"count":2}""", await RunAsync(0, "count"));
+    }
+
+    [Fact]
+    public async Task Documents_from_a_pipe_are_stored_while_it_is_open()
+    {
+        var pipe = new Pipe();
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        using var target = new BucketTarget(Bucket, patience.Token);
+        var import = new BucketImport(target, TextWriter.Null).RunAsync(pipe.Reader.AsStream(), patience.Token);
+        await pipe.Writer.WriteAsync("[\n  {},\n  {"u8.ToArray());
+        while (new FileInfo(Bucket + "-wal") is not { Exists: true, Length: > 8192 }) await timer.WaitForNextTickAsync(patience.Token);
+        await pipe.Writer.WriteAsync("}\n]"u8.ToArray());
+        await pipe.Writer.CompleteAsync();
+        Assert.Equal(2, await import);
     }
 
     [Fact]

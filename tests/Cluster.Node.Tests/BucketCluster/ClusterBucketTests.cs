@@ -37,10 +37,10 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await InsertAsync(a, 1);
         var stale = await HeadAsync();
         await InsertAsync(b, 2);
-        await Assert.ThrowsAsync<UnknownOutcomeException>(() => a.WriteAsync(stale, bucket => bucket.Insert(new { _id = 3 })));
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => a.WriteAsync(stale, Insert(3)));
         Assert.Equal(BucketError.DuplicateKey, (await Assert.ThrowsAsync<BucketException>(() => InsertAsync(a, 2))).Error);
         await InsertAsync(a, 4);
-        await b.WriteAsync(await HeadAsync(), bucket => Assert.Equal(1, bucket.Delete(BucketQuery.ById(4))));
+        await b.WriteAsync(await HeadAsync(), new(open => new("deleted", open.Delete(BucketQuery.ById(4)))));
         Assert.Equal(("1 2", "1 2"), (await IdsAsync(a), await IdsAsync(b)));
     }
 
@@ -55,6 +55,88 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await Assert.ThrowsAsync<UnknownOutcomeException>(() => InsertAsync(a, 2));
         await InsertAsync(a, 3);
         Assert.Equal((expected, expected), (await IdsAsync(a), await IdsAsync(b)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Waiting_writes_share_a_commit_and_nothing_shows_them_before_it(bool commits)
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        using SemaphoreSlim held = new(0), released = new(0);
+        var (head, records) = (await HeadAsync(), 0);
+        _keys.OnWrite = async send =>
+        {
+            var first = ++records == 1 ? await send() : default;
+            held.Release();
+            await released.WaitAsync(Patience);
+            return records == 1 ? first : commits ? await send() : throw new IOException("lost");
+        };
+        var running = a.WriteAsync(head, Insert(2));
+        await held.WaitAsync(Patience);
+        Task[] waiting = [a.WriteAsync(head, Insert(3)), a.WriteAsync(head, Insert(3)), a.WriteAsync(head, Insert(4))];
+        // The log has the second document, and the copy not yet.
+        var reading = a.ReadAsync(await HeadAsync(), local: false, bucket => Task.FromResult(bucket.Count()));
+        released.Release();
+        await Task.WhenAll(running, held.WaitAsync(Patience));
+        Assert.Equal((2, "1 2"), (await reading, await IdsAsync(a)));
+        Assert.DoesNotContain(waiting, write => write.IsCompleted);
+        released.Release();
+        await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(waiting));
+        Assert.Equal(
+            commits ? [null, typeof(BucketException), null] : Enumerable.Repeat<Type?>(typeof(UnknownOutcomeException), 3),
+            waiting.Select(write => write.Exception?.InnerException?.GetType()));
+        Assert.Equal((2, commits ? "1 2 3 4" : "1 2"), (records, await IdsAsync(b)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_request_in_doubt_is_applied_once_when_it_is_repeated_at_another_node(bool arrives)
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        var write = new BucketWrite(open => new("id", open.Insert("{}")), RequestStamp.Of(Guid.CreateVersion7(), "ada", "", []));
+        FailWrite(1, arrives);
+        await Assert.ThrowsAsync<UnknownOutcomeException>(async () => await a.WriteAsync(await HeadAsync(), write));
+        Assert.Equal($"1 {RawBson.Decode(await b.WriteAsync(await HeadAsync(), write))[0]}", await IdsAsync(a));
+    }
+
+    [Fact]
+    public async Task A_vacuum_shrinks_the_log_to_the_documents_and_every_copy_follows()
+    {
+        await using ClusterBucket stale = Node("b"), empty = Node("c");
+        await using (var a = Node("a"))
+        {
+            await InsertAsync(a, 1, bytes: 100_000);
+            await InsertAsync(a, 2, bytes: 2 << 20);
+            Assert.Equal("1 2", await IdsAsync(stale));
+            await a.WriteAsync(await HeadAsync(), new(open => new("deleted", open.Delete(BucketQuery.ById(2)))));
+            await a.VacuumAsync(await HeadAsync(), BucketCommands.Parse("vacuum", []), default);
+            Assert.InRange((await HeadAsync()).Bytes, 100_000, 110_000);
+        }
+
+        await using (var a = Node("a")) await InsertAsync(a, 3);
+        Assert.Equal(("1 3", "1 3"), (await IdsAsync(stale), await IdsAsync(empty)));
+    }
+
+    [Fact]
+    public async Task A_lookup_passes_more_endless_scans_than_there_are_threads()
+    {
+        using var bucket = Bucket.Open(Path.Combine(_folder.Path, "file"));
+        using var end = new CancellationTokenSource(Patience);
+        var readers = new BucketReaders();
+        Task[] scans = [.. Enumerable.Range(0, BucketReaders.ScansMax + 1).Select(_ => ReadAsync((_, cancellation) =>
+        {
+            cancellation.WaitHandle.WaitOne();
+            throw new OperationCanceledException();
+        }))];
+        Assert.True(await ReadAsync(BucketCommands.Parse("status", [])));
+        await end.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(scans));
+
+        Task<bool> ReadAsync(BucketCommand command) => readers.StreamAsync(command, bucket, (_, _) => Task.CompletedTask, end.Token);
     }
 
     [Fact]
@@ -204,11 +286,14 @@ public sealed class ClusterBucketTests : IAsyncLifetime
 
     private Task<PageLogHead> HeadAsync() => _log.ReadHeadAsync(default);
 
-    private async Task InsertAsync(ClusterBucket node, int id, int bytes = 0)
+    private async Task InsertAsync(ClusterBucket node, int id, int bytes = 0) =>
+        await node.WriteAsync(await HeadAsync(), Insert(id, bytes));
+
+    private static BucketWrite Insert(int id, int bytes = 0)
     {
         byte[] noise = new byte[bytes];
         new Random(id).NextBytes(noise);
-        await node.WriteAsync(await HeadAsync(), bucket => bucket.Insert(new BsonDocument { ["_id"] = id, ["noise"] = noise }));
+        return new(open => new("id", open.Insert(new BsonDocument { ["_id"] = id, ["noise"] = noise })));
     }
 
     private async Task<string> IdsAsync(ClusterBucket node) => await node.ReadAsync(await HeadAsync(), local: false, bucket =>

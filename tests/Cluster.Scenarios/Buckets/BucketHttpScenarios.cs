@@ -11,10 +11,13 @@ public class BucketHttpScenarios
     [
         ("GET /", 200, "{'buckets':[]}"),
         ("GET /b", 404, "no bucket b"),
+        ("POST /b/update {'filter':{},'update':{'n':1}}", 404, "no bucket b"),
+        ("POST /b/documents?requestId=17 {}", 400, "UUID of version 7"),
         ("GET /a.b", 400, "bucket name"),
         ("POST /b/documents {'_id':1,'n':5}\r\n[{'_id':'1','n':6}]", 200, "{'ids':[1,'1']}"),
         ("POST /b/documents {'_id':2} {'_id':1}", 409, "'DuplicateKey','documentIndex':1"),
         ("POST /b/documents {'_id':2", 400, "invalid JSON"),
+        ("POST /b/documents?requestId=00000001-0000-7000-8000-000000000000 {'_id':2}", 410, "'StaleRequest','time':"),
         ("GET /b/documents/2", 404, "no document"),
         ("GET /b/documents/'1'", 200, "'n':6"),
         ("PUT /b/documents/a%2Fb%252F {'n':7}", 200, "{'existed':false}"),

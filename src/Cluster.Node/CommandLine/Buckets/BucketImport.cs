@@ -1,23 +1,27 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using Cluster.Buckets;
 using Cluster.Node.Configuration;
 using MongoDB.Bson;
 
 namespace Cluster.Node.CommandLine;
 
-/// <summary>Inserts NDJSON in transactions of bounded size. A failure leaves a prefix of the lines, and reports its bounds.</summary>
+/// <summary>Inserts JSON in transactions of bounded size. A failure leaves a prefix of the documents, and reports its bounds.</summary>
 internal sealed class BucketImport(BucketTarget target, TextWriter errors)
 {
     private const int TransactionBytes = 2 << 20;
-    private const int LineBytesMax = 128 << 20;
+    private const int DocumentTextMax = 128 << 20;
 
-    private readonly BsonArray _pending = [];
-    private readonly List<long> _pendingLines = [];
+    /// <summary>How long a document from a pipe waits for others.</summary>
+    private const int LingerMillis = 500;
+
+    private readonly JsonDocuments _reader = new();
+    private readonly List<(BsonDocument Document, long Line, long? EndLine)> _pending = [];
     private long _pendingBytes;
-    private long _line;
-    private long _committedLine;
+    private long _dueAt;
+    private int _sent;
     private long _imported;
+
+    /// <summary>Null if the imported documents end within a line or an array.</summary>
+    private long? _committedLine = 0;
 
     /// <summary>Returns the number of documents.</summary>
     public async Task<long> RunAsync(Stream input, CancellationToken cancellation)
@@ -27,67 +31,90 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
             await ReadAsync(input, cancellation).ConfigureAwait(false);
             return _imported;
         }
-        catch
+        catch (Exception e)
         {
-            if (_imported > 0) errors.WriteLine($"cluster: lines 1 to {_committedLine} were imported");
-            if (target.IsInDoubt && _pendingLines is [.., var last])
+            if (_imported > 0) errors.WriteLine($"cluster: {Range(0, _committedLine, 0, _imported)} were imported");
+            if (target.IsInDoubt && _sent > 0)
             {
-                errors.WriteLine($"cluster: lines {_committedLine + 1} to {last} are in doubt: the bucket has gained either {_imported} "
-                    + $"or {_imported + _pending.Count} documents; count them before you resume");
+                errors.WriteLine($"cluster: {Range(_committedLine, _pending[_sent - 1].EndLine, _imported, _imported + _sent)} are in "
+                    + $"doubt: the bucket has gained either {_imported} or {_imported + _sent} documents; count them before you resume");
+            }
+            else if (e is OperationCanceledException && _pending is [var first, ..])
+            {
+                errors.WriteLine($"cluster: interrupted; document {_imported + 1} in line {first.Line} and later ones were not imported");
             }
 
             throw;
         }
     }
 
+    private static string Range(long? afterLine, long? lastLine, long after, long last) =>
+        afterLine is null || lastLine is null ? $"documents {after + 1} to {last}" : $"lines {afterLine + 1} to {lastLine}";
+
     private async Task ReadAsync(Stream input, CancellationToken cancellation)
     {
         using var progress = new ProgressLine(errors);
-        var reader = PipeReader.Create(input, new StreamPipeReaderOptions(bufferSize: 1 << 20));
-        for (bool isEnd = false; !isEnd;)
+        byte[] buffer = new byte[1 << 20];
+        for (int filled = 0, count = -1; count != 0;)
         {
+            if (filled >= DocumentTextMax) throw new SettingsException($"line {_reader.Line}: a document has more than 128 MiB of text");
+            if (filled == buffer.Length) Array.Resize(ref buffer, 2 * filled);
             // A read of the standard input ignores its token.
-            var read = await reader.ReadAsync(cancellation).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
-            var rest = read.Buffer;
-            for (; rest.PositionOf((byte)'\n') is { } end; rest = rest.Slice(end).Slice(1)) Add(rest.Slice(0, end));
-            if (rest.Length > LineBytesMax) throw new SettingsException($"line {_line + 1} is longer than 128 MiB");
-            isEnd = read.IsCompleted;
-            if (isEnd) Add(rest);
-            reader.AdvanceTo(rest.Start, rest.End);
-            if (!isEnd && _pendingBytes < TransactionBytes) continue;
-            await CommitAsync().ConfigureAwait(false);
+            var reading = input.ReadAsync(buffer.AsMemory(filled), cancellation).AsTask().WaitAsync(cancellation);
+            if (!input.CanSeek && _pending.Count > 0) await CommitIfSlowAsync(reading).ConfigureAwait(false);
+            filled += count = await reading.ConfigureAwait(false);
+            ReadOnlyMemory<byte> rest = buffer.AsMemory(0, filled);
+            while (TryAdd(ref rest, isEnd: count == 0))
+                if (_pendingBytes >= TransactionBytes) await CommitAsync().ConfigureAwait(false);
+            if (rest.Length < filled) rest.CopyTo(buffer);
+            filled = rest.Length;
             if (input.CanSeek) progress.Show($"{_imported} documents", input.Position, input.Length);
             else progress.Show($"{_imported} documents");
         }
+
+        await CommitAsync().ConfigureAwait(false);
     }
 
+    private async Task CommitIfSlowAsync(Task reading)
+    {
+        var left = TimeSpan.FromMilliseconds(Math.Max(0, _dueAt - Environment.TickCount64));
+        await reading.WaitAsync(left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!reading.IsCompleted || Environment.TickCount64 >= _dueAt) await CommitAsync().ConfigureAwait(false);
+    }
+
+    private bool TryAdd(ref ReadOnlyMemory<byte> rest, bool isEnd)
+    {
+        int before = rest.Length;
+        if (_reader.Read(ref rest, isEnd) is not { } document) return false;
+        if (_pending.Count == 0) (_pendingBytes, _dueAt) = (0, Environment.TickCount64 + LingerMillis);
+        _pending.Add((document, _reader.Line, _reader.EndLine));
+        _pendingBytes += before - rest.Length;
+        return true;
+    }
+
+    /// <summary>Sends less at once to a node that has too little memory.</summary>
     private async Task CommitAsync()
     {
-        try
+        int most = _pending.Count;
+        do
         {
-            await target.RunAsync("insert", new BsonDocument("documents", _pending), print: _ => { }).ConfigureAwait(false);
+            _sent = Math.Min(most, _pending.Count);
+            var documents = new BsonArray(_pending.Take(_sent).Select(entry => entry.Document));
+            try
+            {
+                await target.RunAsync("insert", new BsonDocument("documents", documents), print: _ => { }).ConfigureAwait(false);
+                if (_sent > 0) (_imported, _committedLine) = (_imported + _sent, _pending[_sent - 1].EndLine);
+                _pending.RemoveRange(0, _sent);
+            }
+            catch (BucketException e) when (BucketTarget.IsTooLarge(e) && _sent > 1)
+            {
+                most = _sent / 2;
+            }
+            catch (BucketException e) when ((e.DocumentIndex ?? (BucketTarget.IsTooLarge(e) ? 0 : null)) is { } index)
+            {
+                throw new SettingsException($"line {_pending[index].Line}: {e.Message} (document {_imported + index + 1})");
+            }
         }
-        catch (BucketException e) when (e.DocumentIndex is { } index)
-        {
-            throw new SettingsException($"line {_pendingLines[index]}: {e.Message}");
-        }
-
-        (_imported, _committedLine, _pendingBytes) = (_imported + _pending.Count, _line, 0);
-        _pending.Clear();
-        _pendingLines.Clear();
-    }
-
-    private void Add(ReadOnlySequence<byte> line)
-    {
-        (_line, _pendingBytes) = (_line + 1, _pendingBytes + line.Length);
-        try
-        {
-            _pending.AddRange(JsonDocuments.ReadAll(line.IsSingleSegment ? line.First : line.ToArray()));
-            while (_pendingLines.Count < _pending.Count) _pendingLines.Add(_line);
-        }
-        catch (BucketException e)
-        {
-            throw new SettingsException($"line {_line}: expected one JSON object per line: {e.Message}");
-        }
+        while (_pending.Count > 0);
     }
 }

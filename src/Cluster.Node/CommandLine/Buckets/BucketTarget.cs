@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Net;
 using System.Text;
 using Cluster.Buckets;
 using Cluster.Node.BucketCluster;
@@ -20,6 +21,9 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     /// <summary>Whether the last command has failed after it may have been committed.</summary>
     public bool IsInDoubt { get; private set; }
+
+    public static bool IsTooLarge(BucketException e) =>
+        e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.RequestEntityTooLarge };
 
     public async Task RunAsync(string command, BsonDocument arguments, Action<string> print)
     {
@@ -45,7 +49,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
     private void RunOnFile(string name, BsonDocument arguments, Action<string> print)
     {
         var command = BucketCommands.Parse(name, arguments);
-        if (!BucketCommands.MayCreate(name) && !File.Exists(location))
+        if (!BucketCommands.MayCreate(name, arguments) && !File.Exists(location))
             throw new SettingsException($"there is no file {location}; for a bucket of a cluster, use cluster://HOST:HTTP-PORT/NAME");
         _bucket ??= Bucket.Open(location, new BucketOptions { ReadOnly = BucketCommands.Reads.Contains(name) });
         using var results = command(_bucket, cancellation).GetEnumerator();
@@ -75,12 +79,11 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     private static Exception ErrorOf(int status, string body)
     {
-        var reply = body.StartsWith("{\"error\":\"", StringComparison.Ordinal) && body.EndsWith("}\n", StringComparison.Ordinal)
-            ? JsonInput.ParseDocument(body)
-            : new BsonDocument("error", $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}");
-        var (message, index) = (reply[0].AsString, reply.GetValue("documentIndex", null) as BsonInt32);
-        if (status == 503 && reply.Contains("code")) return new BucketException(BucketError.Failed, message);
+        var error = ErrorReply.Parse(body);
+        string message = error?.Message ?? $"HTTP {status}: {body[..Math.Min(body.Length, 300)]}";
+        if (status == 503 && error is not null) return new BucketException(BucketError.Failed, message);
         if (status >= 500) return new IOException(message);
-        return new BucketException(BucketError.InvalidInput, message) { DocumentIndex = index?.Value };
+        var refusal = new HttpRequestException(message, null, (HttpStatusCode)status);
+        return new BucketException(BucketError.InvalidInput, message, refusal) { DocumentIndex = error?.DocumentIndex };
     }
 }

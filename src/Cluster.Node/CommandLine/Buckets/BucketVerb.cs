@@ -33,8 +33,8 @@ internal static class BucketVerb
 
     private static Command Import()
     {
-        var file = new Argument<string>("FILE") { Description = "One JSON object per line; - is stdin.", DefaultValueFactory = _ => "-" };
-        return Verb("import", "Inserts NDJSON. Creates the bucket if needed.", [file], async (parsed, target, cancellation) =>
+        var file = new Argument<string>("FILE") { Description = "JSON objects or arrays; - is stdin.", DefaultValueFactory = _ => "-" };
+        return Verb("import", "Inserts JSON. Creates the bucket if needed.", [file], async (parsed, target, cancellation) =>
         {
             using var input = parsed.GetValue(file) is not "-" and { } path ? File.OpenRead(path) : Console.OpenStandardInput();
             long count = await new BucketImport(target, parsed.InvocationConfiguration.Error)

@@ -12,6 +12,7 @@ internal static class BucketOperations
     private static readonly ApiField Upsert = Flag("upsert", "Insert a document if none matches.");
     private static readonly ApiField OneField = Text("field", "Such as address.city.").Required();
     private static readonly ApiField Expect = Number("expect", "Roll back unless this many documents match.");
+    private static readonly ApiField RequestId = Text("requestId", "A UUID of version 7. A repeat with it gets the first reply.");
     private static readonly ApiField IndexFields = Text("fields", "Such as city,-age.").Required();
 
     private static readonly ApiField[] Reading =
@@ -54,7 +55,11 @@ internal static class BucketOperations
         ("PUT", [.., "{id}"]) => new("putDocument", "Store a document", Existed) { Request = Json },
         ("DELETE", [.., "{id}"]) => new("deleteDocument", "Delete a document", Deleted),
         ("GET", [.., var name]) when Command(name) is { } read => read with { Id = read.Id + "ByUrl" },
-        ("POST", [.., var name]) when Command(name) is { } any => any with { Query = [], Request = any.Query is [] ? null : Of(any.Query) },
+        ("POST", [.., var name]) when Command(name) is { } any => any with
+        {
+            Query = name == "vacuum" || BucketCommands.Reads.Contains(name) ? [] : [RequestId],
+            Request = any.Query is [] ? null : Of(any.Query),
+        },
         _ => null,
     };
 

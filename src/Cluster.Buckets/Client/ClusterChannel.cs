@@ -1,0 +1,177 @@
+using System.Buffers;
+using System.Diagnostics;
+using System.Globalization;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using System.Text;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>
+/// Sends commands to a cluster's HTTP ports, and repeats them on other nodes.
+/// Invariants:
+///   I1 a write gets a new id only while no attempt of it can have been committed;
+///   I2 after an attempt that may have been committed, only an answer of the bucket itself is definite.
+/// </summary>
+internal sealed class ClusterChannel : IBucketChannel
+{
+    /// <summary>Marks the reply of a node that does not lead the bucket's shard.</summary>
+    public const string ForwardedHeader = "Cluster-Forwarded";
+
+    private const int LargeBodyBytes = 1 << 20;
+    private const int IndexPatienceFactor = 100;
+
+    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
+
+    private readonly NodeRing _nodes;
+    private readonly BucketClientOptions _options;
+    private readonly HttpClient _http;
+
+    /// <summary>How far the bucket's clock is ahead of this machine's.</summary>
+    private long _clockOffsetMillis;
+
+    public ClusterChannel(NodeRing nodes, BucketClientOptions options)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.RetryFor, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.AttemptTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
+        (_nodes, _options) = (nodes, options);
+        var handler = options.Handler ?? new SocketsHttpHandler
+        {
+            UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = options.AttemptTimeout / 3,
+        };
+        _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = Timeout.InfiniteTimeSpan };
+        if (options is { User: null, Password: null }) return;
+        byte[] pair = Encoding.UTF8.GetBytes($"{options.User}:{options.Password}");
+        _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(pair));
+    }
+
+    private long Now => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public async IAsyncEnumerable<byte[]> ReadAsync(
+        string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var reply = await SendAsync(command, arguments, isWrite: false, cancellation).ConfigureAwait(false);
+        for (; reply?.Current is { } document; await reply.MoveAsync(cancellation).ConfigureAwait(false))
+            yield return RawBson.Encode(document);
+    }
+
+    public async Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation)
+    {
+        using var reply = await SendAsync(command, arguments, isWrite: true, cancellation).ConfigureAwait(false);
+        return reply?.Current ?? throw new BucketException(BucketError.UnknownOutcome, "the reply is empty");
+    }
+
+    public async IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var arguments = new BsonDocument { ["after"] = after.ToString(), ["wait"] = (int)_options.AttemptTimeout.TotalSeconds / 2 };
+            using var reply = await SendAsync("changes", arguments, isWrite: false, cancellation).ConfigureAwait(false);
+            if (reply is null && after.Sequence > 0) throw new BucketException(BucketError.ChangeGap, "the bucket was deleted");
+            if (reply?.Current is null) await Task.Delay(PauseMax, cancellation).ConfigureAwait(false);
+            for (; reply?.Current is { } change; await reply.MoveAsync(cancellation).ConfigureAwait(false))
+            {
+                yield return new BucketChange(
+                    after = ChangeCursor.Parse(change["cursor"].AsString), Enum.Parse<BucketChangeKind>(change["kind"].AsString, true),
+                    change["id"], DateTimeOffset.Parse(change["time"].AsString, CultureInfo.InvariantCulture),
+                    change.GetValue("document", null)?.AsBsonDocument);
+            }
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>For a client whose only timeout is that of connecting.</summary>
+    private static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
+        || (e as HttpRequestException)?.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
+
+    private static Failure FailureOf(Uri node, int status, string body)
+    {
+        var error = ErrorReply.Parse(body);
+        bool isInDoubt = error is null ? status >= 500 : error.Error == BucketError.UnknownOutcome;
+        error ??= new BucketException(
+            status is 401 or 403 ? BucketError.Denied : BucketError.Unavailable,
+            $"HTTP {status} from {node.Authority}: {body[..Math.Min(body.Length, 300)].TrimEnd()}");
+        return new Failure(error, IsTransient: status is >= 500 or 408 or 429, isInDoubt, IsAnswer: status is 400 or 409 && error.IsFinal);
+    }
+
+    /// <summary>Null for a read of a bucket that does not exist.</summary>
+    private async Task<ReplyLines?> SendAsync(string command, BsonDocument arguments, bool isWrite, CancellationToken cancellation)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        JsonText.Write(body, RawValue.Document(RawBson.Encode(arguments)), JsonForm.Exact);
+        var (query, isInDoubt) = (isWrite ? NewWriteQuery() : "?exact=true", false);
+        long? failedAt = null;
+        for (int attempt = 0; ; attempt++)
+        {
+            int node = _nodes.Current;
+            var (reply, failure) = await AttemptAsync(node, command, query, body.WrittenMemory, cancellation).ConfigureAwait(false);
+            if (failure is not { Cause: var cause } || (!isWrite && cause.Error == BucketError.NotFound)) return reply;
+            if (failure.IsAnswer) throw cause;
+            isInDoubt |= isWrite && failure.IsInDoubt;
+            if (failure.IsTransient) _nodes.Failed(node);
+            if (cause.BucketTime is { } time) Volatile.Write(ref _clockOffsetMillis, time - Now);
+            bool needsNewId = cause.BucketTime is not null && !isInDoubt;
+            if (needsNewId) query = NewWriteQuery(); // I1
+            if (needsNewId && attempt == 0) continue;
+            bool mayRepeat = failure.IsTransient || needsNewId;
+            if (!mayRepeat || Stopwatch.GetElapsedTime(failedAt ??= Stopwatch.GetTimestamp()) >= _options.RetryFor)
+            {
+                throw isInDoubt ? new(BucketError.UnknownOutcome, $"the write may have been committed: {cause.Message}", cause) // I2
+                    : mayRepeat ? new(BucketError.Unavailable, cause.Message, cause) : cause;
+            }
+
+            await Task.Delay(PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<(ReplyLines?, Failure?)> AttemptAsync(
+        int node, string command, string query, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, _nodes[node].AbsoluteUri + command + query);
+        request.Content = new ReadOnlyMemoryContent(body);
+        // A node that refuses a body while it is being sent closes the connection, and its reason is lost.
+        if (body.Length > LargeBodyBytes) request.Headers.ExpectContinue = true;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(_options.AttemptTimeout * (command is "index" or "set-expiry" ? IndexPatienceFactor : 1));
+        var completion = command == "find" ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead;
+        HttpResponseMessage? response = null;
+        try
+        {
+            response = await _http.SendAsync(request, completion, limit.Token).ConfigureAwait(false);
+            if (!response.IsSuccessStatusCode)
+            {
+                string text = await response.Content.ReadAsStringAsync(limit.Token).ConfigureAwait(false);
+                return (null, FailureOf(_nodes[node], (int)response.StatusCode, text));
+            }
+
+            if (response.Headers.Contains(ForwardedHeader)) _nodes.Forwarded(node);
+            var reply = new ReplyLines(response, _options.AttemptTimeout);
+            await reply.MoveAsync(cancellation).ConfigureAwait(false);
+            response = null;
+            return (reply, null);
+        }
+        catch (Exception e)
+            when (e is HttpRequestException or IOException or SocketException or OperationCanceledException or BucketException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            string why = limit.IsCancellationRequested ? "AttemptTimeout has passed" : e.GetBaseException().Message;
+            var cause = new BucketException(BucketError.Unavailable, $"no HTTP reply from {_nodes[node].Authority}: {why}", e);
+            // Another handler may have timeouts and attempts of its own.
+            bool isInDoubt = _options.Handler is not (null or SocketsHttpHandler) || !WasNotSent(e);
+            return (null, new Failure(cause, IsTransient: true, isInDoubt));
+        }
+        finally
+        {
+            response?.Dispose();
+        }
+    }
+
+    private string NewWriteQuery() => $"?exact=true&{RequestStamp.Parameter}="
+        + Guid.CreateVersion7(DateTimeOffset.FromUnixTimeMilliseconds(Now + Volatile.Read(ref _clockOffsetMillis)));
+
+    private sealed record Failure(BucketException Cause, bool IsTransient, bool IsInDoubt, bool IsAnswer = false);
+}

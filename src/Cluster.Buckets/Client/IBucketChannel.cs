@@ -1,0 +1,14 @@
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Takes <see cref="BucketCommands"/> to a bucket.</summary>
+internal interface IBucketChannel : IDisposable
+{
+    /// <summary>Yields BSON. It may yield nothing at all for a bucket that was never written.</summary>
+    IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation);
+
+    Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation);
+
+    IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation);
+}

@@ -60,7 +60,8 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             {
                 context.Logger.LogDebug("The log was trimmed during the read: {Problem}", e.Message);
             }
-            catch (Exception e) when ((e is BucketException { Error: not BucketError.Busy } || WriteGroup.IsDamage(e)) && attempt < AttemptsMax)
+            catch (Exception e)
+                when ((e is BucketException { Error: not BucketError.Busy } || WriteGroup.IsDamage(e)) && attempt < AttemptsMax)
             {
                 Rebuild(e);
             }

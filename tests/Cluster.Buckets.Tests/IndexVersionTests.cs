@@ -2,7 +2,7 @@ using System.IO.Compression;
 
 namespace Cluster.Buckets.Tests;
 
-/// <summary>The files of tests/fixtures/bucket-indexes have the same documents and indexes, one for each version of keys.</summary>
+/// <summary>The keys-v files of tests/fixtures/bucket-indexes have the same documents and indexes, in each version of keys.</summary>
 public class IndexVersionTests : BucketTest
 {
     private const string Crossed = """{"_id": 9, "l": [{"p": "a", "n": 2}]}""";
@@ -12,7 +12,7 @@ public class IndexVersionTests : BucketTest
     [InlineData(2)]
     public void Stored_indexes_of_each_version_give_the_same_answers_and_take_writes(int version)
     {
-        var bucket = Golden(version);
+        var bucket = Golden($"keys-v{version}");
         bucket.Verify();
         Assert.Equal("2", Ids(bucket, """{"l.n": null}"""));
         Assert.Equal("1", Ids(bucket, """{"l.p": "a", "l.n": 2}"""));
@@ -27,7 +27,7 @@ public class IndexVersionTests : BucketTest
     [Fact]
     public void After_a_vacuum_an_old_index_has_one_key_for_each_element()
     {
-        var bucket = Golden(1);
+        var bucket = Golden("keys-v1");
         Assert.Contains("vacuum", Fails(BucketError.DuplicateKey, () => bucket.Insert(Crossed)).Message);
         bucket.Vacuum();
         bucket.Insert(Crossed);
@@ -50,13 +50,23 @@ public class IndexVersionTests : BucketTest
         Assert.Equal(2, bucket.Count("""{"l.n": null}"""));
     }
 
+    [Fact]
+    public void A_stored_index_knows_its_expiry_and_which_field_has_arrays()
+    {
+        var bucket = Golden("expiry", new() { ReadOnly = true });
+        bucket.Verify();
+        Assert.Equal(new BucketIndex("at", false, false) { ExpireAfterSeconds = 3600 }, bucket.Status.Indexes[2]);
+        var query = new BucketQuery("""{"tags": 1, "at": {"$gt": {"$date": 0}}}""") { Sort = "-at", Hint = "tags,-at" };
+        Assert.Equal(("2 1", false), (Ids(bucket, query), bucket.Explain(query).SortsInMemory));
+    }
+
     private static string Ids(Bucket bucket, BucketQuery query) => string.Join(' ', bucket.Find(query).Select(found => found[0]));
 
-    private Bucket Golden(int version)
+    private Bucket Golden(string name, BucketOptions? options = null)
     {
-        string path = Path.Combine(AppContext.BaseDirectory, "fixtures", $"keys-v{version}.bucket.gz");
+        string path = Path.Combine(AppContext.BaseDirectory, "fixtures", $"{name}.bucket.gz");
         using (var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress))
         using (var file = File.Create(PathOf("primary"))) packed.CopyTo(file);
-        return Open();
+        return Open(options: options);
     }
 }

@@ -1,14 +1,18 @@
 using Cluster.Storage.Archive;
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;
 
-/// <summary>The bytes of one file of a replica. Reads that follow each other are fetched in growing ranges. Blocks; thread-safe.</summary>
+/// <summary>The bytes of one file of a replica. A scan in either direction is fetched in growing ranges. Blocks; thread-safe.</summary>
 internal sealed class FileRanges : IDisposable
 {
     /// <summary>A file up to this size is fetched whole, which takes about as long as any request.</summary>
     private const int SmallBytesMax = 64 << 10;
     private const int RangeBytesMax = 1 << 20;
+
+    /// <summary>This many ranges are kept, because a query alternates between tables and indexes.</summary>
+    private const int ScansMax = 4;
 
     private readonly Func<CancellationToken, IReplicaFile> _open;
     private readonly ReadCache _cache;
@@ -17,6 +21,7 @@ internal sealed class FileRanges : IDisposable
     private readonly IReplicaFile? _file;
     private Fetched? _held;
     private long _smallBytes;
+    private uint _scans;
 
     public FileRanges(IReplicaStore store, LtxFileInfo info, ReadCache cache, CancellationToken cancellation)
     {
@@ -45,19 +50,13 @@ internal sealed class FileRanges : IDisposable
 
     public long FetchedBytes => _file?.FetchedBytes ?? Volatile.Read(ref _smallBytes);
 
-    /// <param name="inSequence">False for a read that is no part of a scan, and must not interrupt one.</param>
+    /// <param name="inSequence">False for a read that is no part of a scan, so that nothing is read ahead.</param>
     public ReadOnlySpan<byte> Read(long offset, int count, bool inSequence, CancellationToken cancellation)
     {
         if (offset < 0 || offset > Length - count) throw LtxException.Truncated("content");
-        var range = _held ?? _cache.Find<Fetched>(this, 0);
-        if (range is null || offset < range.Offset || offset + count > range.Offset + range.Bytes.Length)
-        {
-            long ahead = inSequence && range?.IsFollowedBy(offset) == true ? 2L * range.Bytes.Length : 0;
-            ahead = Math.Min(Math.Min(ahead, Length - offset), Math.Min(RangeBytesMax, _cache.BytesMax / 8));
-            range = IsSmall ? FetchSmall(_open(cancellation), cancellation) : Fetch(_file!, offset, Math.Max(count, ahead), cancellation);
-            if (inSequence || IsSmall) _cache.Put(this, 0, range, range.Bytes.Length);
-        }
-
+        var range = IsSmall
+            ? _held ?? _cache.Find<Fetched>(this, 0) ?? _cache.Put(this, 0, FetchSmall(_open(cancellation), cancellation), Length)
+            : RangeWith(offset, offset + count, inSequence, cancellation);
         return range.Bytes.AsSpan((int)(offset - range.Offset), count);
     }
 
@@ -76,6 +75,29 @@ internal sealed class FileRanges : IDisposable
         return range;
     }
 
+    private Fetched RangeWith(long start, long end, bool inSequence, CancellationToken cancellation)
+    {
+        (long Slot, Fetched Range)? scan = null;
+        for (int slot = 0; slot < ScansMax; slot++)
+        {
+            if (_cache.Find<Fetched>(this, slot) is not { } known) continue;
+            if (start >= known.Offset && end <= known.End) return known;
+            if (inSequence && known.IsNear(start) && !(scan?.Range.Bytes.Length > known.Bytes.Length)) scan = (slot, known);
+        }
+
+        if (scan is (_, var last))
+        {
+            long count = Math.Max(end - start, Math.Min(2L * last.Bytes.Length, Math.Min(RangeBytesMax, _cache.BytesMax / 8)));
+            (start, end) = start < last.Offset ? (Math.Max(0, end - count), end) : (start, start + count);
+        }
+
+        // Decryption fetches whole chunks in any case.
+        int unit = IsAuthenticated ? AgePayload.ChunkBytes : 1;
+        (start, end) = (start / unit * unit, Math.Min(Length, (end + unit - 1) / unit * unit));
+        var range = Fetch(_file!, start, end - start, cancellation);
+        return _cache.Put(this, scan?.Slot ?? Interlocked.Increment(ref _scans) % ScansMax, range, end - start);
+    }
+
     private Fetched FetchSmall(IReplicaFile file, CancellationToken cancellation)
     {
         using (file)
@@ -88,8 +110,10 @@ internal sealed class FileRanges : IDisposable
 
     private sealed record Fetched(long Offset, byte[] Bytes)
     {
+        public long End => Offset + Bytes.Length;
+
         /// <summary>A scan skips the pages of other tables.</summary>
-        public bool IsFollowedBy(long offset) => offset >= Offset && offset <= Offset + (2L * Bytes.Length) + SmallBytesMax;
+        public bool IsNear(long offset) => offset >= Offset - (2 * SmallBytesMax) && offset <= End + SmallBytesMax;
     }
 
     private sealed class Sequence(FileRanges file, CancellationToken cancellation) : ForwardStream

@@ -20,7 +20,8 @@ public class BackupQueryTests : ReplicatorTestBase
         // This sort needs a temporary file.
         const string Sort = "SELECT group_concat(id ORDER BY v) FROM t";
         Assert.Equal(Database.Run(Sort), Query(backup, Sort));
-        Assert.InRange(store.Reads, 1, 300);
+        Assert.Equal(1L, Query(backup, "SELECT id FROM t ORDER BY id DESC LIMIT 1 OFFSET 8008"));
+        Assert.InRange(store.Reads, 1, 400);
         Assert.InRange(backup.CachedBytes, 1, 4 << 20);
     }
 

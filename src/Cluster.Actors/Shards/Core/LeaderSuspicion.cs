@@ -4,7 +4,7 @@ namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
 /// Decides whether a closed connection releases a voter from the wait of R2. Only a lease needs that wait for safety, so the leader must
-/// have said that it has none. Leases of earlier terms ended before its election (L1). Nothing is durable: a restarted replica waits.
+/// have said that it has none. Leases of earlier terms ended before its election. Nothing is durable: a restarted replica waits.
 /// </summary>
 internal sealed class LeaderSuspicion(ReplicaSettings settings)
 {

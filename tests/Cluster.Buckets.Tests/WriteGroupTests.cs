@@ -51,9 +51,8 @@ public class WriteGroupTests : BucketTest
         Assert.Equal(BucketError.DuplicateKey, ErrorOf(Insert(bucket, refused, Doc(1))));
         Assert.Equal(reply, Insert(bucket, RequestStamp.Of(id, "ada", "", []), "{}").Reply);
         Assert.Equal(BucketError.InvalidInput, ErrorOf(Insert(bucket, RequestStamp.Of(id, "ada", "", [1]), "{}")));
+        Assert.Equal(BucketError.Denied, ErrorOf(Insert(bucket, RequestStamp.Of(id, "bob", "", []), "{}")));
         Assert.Equal(1, bucket.Count());
-        Assert.NotEqual(reply, Insert(bucket, RequestStamp.Of(id, "bob", "", []), "{}").Reply);
-        Assert.Equal(2, bucket.Count());
     }
 
     [Fact]

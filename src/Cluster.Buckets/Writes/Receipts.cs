@@ -33,8 +33,11 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
     /// <summary>Null if the request has never run, and may run now.</summary>
     public WriteOutcome? Find(RequestStamp request)
     {
-        if (Read([.. Prefix, .. request.Name]) is { } receipt)
+        if (Read([.. Prefix, .. request.Id]) is var (key, receipt))
         {
+            // It must not run either: a port that needs no credentials may take the same client for another user.
+            if (!key.AsSpan().EndsWith(request.Name))
+                return new([], new BucketException(BucketError.Denied, $"another user has used this {RequestStamp.Parameter}"));
             if (!receipt.AsSpan().StartsWith(request.Digest))
                 return new([], BucketException.Invalid($"this {RequestStamp.Parameter} was already used for another request"));
             byte[] reply = receipt[(RequestStamp.DigestSize + 1)..];
@@ -89,18 +92,18 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
 
     private Summary ReadSummary()
     {
-        var stored = Read(Prefix) is { } value ? MemoryMarshal.Read<Summary>(value) : default;
+        var stored = Read(Prefix) is var (_, value) ? MemoryMarshal.Read<Summary>(value) : default;
         return stored with { Clock = Math.Max(Math.Max(stored.Clock, stored.Horizon + 1), now.ToUnixTimeMilliseconds()) };
     }
 
     private void Write(Summary summary) =>
         Trees.Put(root, Prefix, MemoryMarshal.AsBytes(new ReadOnlySpan<Summary>(in summary)), replace: true);
 
-    private byte[]? Read(ReadOnlySpan<byte> key)
+    private (byte[] Key, byte[] Value)? Read(ReadOnlySpan<byte> keyStart)
     {
         if (root == 0) return null;
         using var cursor = new TreeCursor(pages, root);
-        return cursor.Find(key) ? cursor.Value.ToArray() : null;
+        return cursor.Seek(keyStart) && cursor.Key.StartsWith(keyStart) ? (cursor.Key.ToArray(), cursor.Value.ToArray()) : null;
     }
 
     /// <param name="Horizon">The latest time of a removed receipt, in Unix milliseconds.</param>

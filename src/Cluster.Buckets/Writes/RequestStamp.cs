@@ -13,6 +13,8 @@ internal sealed record RequestStamp(byte[] Name, byte[] Digest)
 
     private const int UserHashSize = 16;
 
+    public ReadOnlySpan<byte> Id => Name.AsSpan(..^UserHashSize);
+
     /// <param name="id">A UUID of version 7.</param>
     public static RequestStamp Of(Guid id, string user, string target, ReadOnlySpan<byte> body)
     {

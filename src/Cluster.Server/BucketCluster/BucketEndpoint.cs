@@ -78,6 +78,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         BucketException { Error: var error } => (error switch
         {
             BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
+            BucketError.Denied => Status403Forbidden,
             BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
             BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
             _ => Status503ServiceUnavailable,

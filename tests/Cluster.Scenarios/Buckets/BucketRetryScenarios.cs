@@ -45,7 +45,7 @@ public class BucketRetryScenarios(ITestOutputHelper output)
     /// <summary>One id goes through every node as two users. Both name Ada in the header that only nodes may set.</summary>
     private static async Task AssertReceiptsBelongToUsersAsync(ThreeNodes cluster)
     {
-        var (id, replies) = (Guid.CreateVersion7(), new HashSet<(string User, string Text)>());
+        var (id, replies) = (Guid.CreateVersion7(), new HashSet<(string User, int Status, string Text)>());
         foreach (string user in new[] { "ada", "bob" })
         {
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
@@ -58,13 +58,14 @@ public class BucketRetryScenarios(ITestOutputHelper output)
                     string url = $"http://127.0.0.1:{node.HttpPort}/api/buckets/b/documents?requestId={id}";
                     using var reply = await http.PostAsync(url, new StringContent("{}"));
                     string text = await reply.Content.ReadAsStringAsync();
-                    if (reply.IsSuccessStatusCode) replies.Add((user, text));
-                    return reply.IsSuccessStatusCode ? null : text;
+                    if ((int)reply.StatusCode >= 500) return text;
+                    replies.Add((user, (int)reply.StatusCode, text));
+                    return null;
                 });
             }
         }
 
-        Assert.Equal((2, 2), (replies.Count, replies.DistinctBy(reply => reply.Text).Count()));
+        Assert.Equal(["ada 200", "bob 403"], replies.Select(reply => $"{reply.User} {reply.Status}").Order());
     }
 
     private async Task KillUnderLoadAsync(ThreeNodes cluster)

@@ -14,6 +14,7 @@ internal static class ClusterProgram
 {
     public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter errors)
     {
+        output.NewLine = errors.NewLine = "\n"; // the same output on every system
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
         bool isNode = WithVerb(arguments)[0] == "node";

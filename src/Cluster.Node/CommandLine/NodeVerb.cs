@@ -33,10 +33,10 @@ internal static class NodeVerb
 
     private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, InvocationConfiguration console)
     {
-        // Under `cluster local` one Ctrl-C arrives twice, from the terminal and from the parent. A second one ends the parent.
+        // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
         using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: withParent);
         using var output = new ServerOutput(console.Output, console.Error);
-        if (withParent) ParentWatch.Start();
+        var stopAsked = withParent ? Task.WhenAny(signals.WhenAskedAsync(), ParentWatch.WhenAskedAsync()) : signals.WhenAskedAsync();
         var level = LogLevels.Parse(loaded.AkkaConfig.GetString("akka.loglevel")) ?? LogLevel.None;
         using var log = new LineLog(new ServerOutput(console.Error, console.Error), level, loaded.Settings.Telemetry.LogsJson)
         {
@@ -47,6 +47,6 @@ internal static class NodeVerb
             : new OtlpExport(loaded.Settings, level, log.CreateLogger("otlp"));
         await using var host = new NodeHost(loaded, output, new LoggerFactory(otlp is null ? [log] : [log, otlp])) { OwnsProcess = true };
         await host.StartAsync().ConfigureAwait(false);
-        return await host.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
+        return await host.RunAsync(stopAsked).ConfigureAwait(false);
     }
 }

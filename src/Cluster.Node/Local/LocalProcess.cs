@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using System.Reflection;
-using Cluster.Node.Hosting;
+using Cluster.Node.CommandLine;
 
 namespace Cluster.Node.Local;
 
 /// <summary>
-/// A child process of this program. Its stdin is an unused pipe that closes whenever the parent exits. The child watches it.
+/// A child process of this program. Its stdin is a pipe that closes whenever the parent exits. The child watches it.
 /// </summary>
 internal sealed class LocalProcess : IDisposable
 {
@@ -40,6 +40,8 @@ internal sealed class LocalProcess : IDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardOutputEncoding = StandardStreams.PipeEncoding,
+            StandardErrorEncoding = StandardStreams.PipeEncoding,
         };
         // Started as `dotnet Cluster.Node.dll` the program is the second argument.
         if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet") start.ArgumentList.Add(Assembly.GetExecutingAssembly().Location);
@@ -48,10 +50,17 @@ internal sealed class LocalProcess : IDisposable
         return new LocalProcess(node.Name, Process.Start(start) ?? throw new InvalidOperationException("the process did not start"));
     }
 
-    /// <summary>SIGTERM: a clean stop.</summary>
+    /// <summary>A clean stop. It is a line on stdin, because Windows has no signal for a single process.</summary>
     public void AskToStop()
     {
-        if (!_process.HasExited) StopSignals.Send(_process.Id, StopSignals.SIGTERM);
+        try
+        {
+            _process.StandardInput.WriteLine();
+        }
+        catch (IOException)
+        {
+            // It has exited.
+        }
     }
 
     public void Kill()

@@ -6,21 +6,20 @@ namespace Cluster.Node.Local;
 /// </summary>
 internal static class ParentWatch
 {
-    public static void Start()
+    /// <summary>Completes when the parent writes to the pipe, which asks for a clean stop.</summary>
+    public static Task WhenAskedAsync()
     {
-        var thread = new Thread(Watch) { IsBackground = true, Name = "parent watch" };
-        thread.Start();
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(() => Watch(asked)) { IsBackground = true, Name = "parent watch" }.Start();
+        return asked.Task;
     }
 
-    private static void Watch()
+    private static void Watch(TaskCompletionSource asked)
     {
         using var input = Console.OpenStandardInput();
-        Span<byte> nothing = stackalloc byte[64];
         try
         {
-            while (input.Read(nothing) > 0)
-            {
-            }
+            while (input.ReadByte() >= 0) asked.TrySetResult();
         }
         catch (IOException)
         {

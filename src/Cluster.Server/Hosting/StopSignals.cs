@@ -13,7 +13,7 @@ internal enum HangUp
 }
 
 /// <summary>Turns SIGTERM and Ctrl-C into a request to stop. A second signal ends the process at once.</summary>
-internal sealed partial class StopSignals : IDisposable
+internal sealed class StopSignals : IDisposable
 {
     public const int SIGHUP = 1, SIGINT = 2, SIGTERM = 15;
 
@@ -35,6 +35,8 @@ internal sealed partial class StopSignals : IDisposable
     {
         Register(PosixSignal.SIGINT, SIGINT, stops: true, survivesRepeats);
         Register(PosixSignal.SIGTERM, SIGTERM, stops: true, survivesRepeats);
+        // This is Ctrl-Break, the only signal that a supervisor on Windows can aim at a group of processes.
+        if (OperatingSystem.IsWindows()) Register(PosixSignal.SIGQUIT, SIGTERM, stops: true, survivesRepeats);
         // A closing terminal sends SIGHUP twice: through the shell and through the kernel.
         if (hangUp != HangUp.Kills) Register(PosixSignal.SIGHUP, SIGHUP, hangUp == HangUp.Stops, survivesRepeats: true);
     }
@@ -47,9 +49,6 @@ internal sealed partial class StopSignals : IDisposable
     /// <summary>The numbers of the signals, for passing them on to a child.</summary>
     public ChannelReader<int> Received => _received.Reader;
 
-    /// <summary>The result is ignored: a process that has exited needs no signal.</summary>
-    public static void Send(int process, int signal) => _ = kill(process, signal);
-
     public async Task WhenAskedAsync() => await Task.Delay(Timeout.Infinite, Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public void Dispose()
@@ -57,9 +56,6 @@ internal sealed partial class StopSignals : IDisposable
         foreach (var registration in _registrations) registration.Dispose();
         _other.Dispose();
     }
-
-    [LibraryImport("libc")]
-    private static partial int kill(int process, int signal);
 
     private void Register(PosixSignal signal, int number, bool stops, bool survivesRepeats) =>
         _registrations.Add(PosixSignalRegistration.Create(signal, context =>

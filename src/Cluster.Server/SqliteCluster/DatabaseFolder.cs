@@ -39,8 +39,8 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
     /// <summary>Only the node's user may enter the folder of all databases, unless an operator has created it.</summary>
     public static void CreateParent(string folder)
     {
-        if (!OperatingSystem.IsWindows())
-            Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(folder);
+        else Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
     public void Create()

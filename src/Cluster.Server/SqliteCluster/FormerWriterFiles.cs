@@ -29,12 +29,23 @@ internal sealed class FormerWriterFiles(DatabaseContext database) : IDisposable
         // The last run may have ended before it could seal these.
         foreach (string path in _isStarted ? [] : database.Folder.SetAsideFiles()) Add(new WriteFence(path));
         _isStarted = true;
-        foreach (string path in database.Folder.WriterFiles())
+        foreach (string path in database.Folder.WriterFiles()) SetAside(path);
+    }
+
+    private void SetAside(string path)
+    {
+        try
         {
             string folder = database.Folder.SetAside(path);
             Add(new WriteFence(Path.Combine(folder, Path.GetFileName(path))));
             SetAsideCount++;
             database.Logger.LogWarning("a former writer file may hold unreplicated transactions and is set aside in {Folder}", folder);
+        }
+        catch (Exception e) when (OperatingSystem.IsWindows() && e is IOException or UnauthorizedAccessException)
+        {
+            // Windows moves no folder with an open file. No later lease uses this one, so it can wait for the next call.
+            Add(new WriteFence(path));
+            database.Logger.LogWarning("the former writer file {Path} is in use, and will be set aside later: {Cause}", path, e.Message);
         }
     }
 

@@ -62,7 +62,8 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
         .Select(relative => Path.GetFullPath(Path.Join(Root.Path, relative))).Where(Covers).Select(DatabaseAt);
 
     public bool Covers(string path) => Matches(Path.GetFileName(path))
-        && (Recursive ? path.StartsWith(Root.Path.TrimEnd('/') + '/', StringComparison.Ordinal) : Path.GetDirectoryName(path) == Root.Path);
+        && (Recursive ? path.StartsWith(Path.GetFullPath(Root.Path + '/'), StringComparison.Ordinal)
+            : Path.GetDirectoryName(path) == Root.Path);
 
     public DatabaseConfig DatabaseAt(string path)
     {

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -10,7 +11,7 @@ namespace Cluster.Node.CommandLine.Sqlite;
 /// <summary>The command of -exec. It runs without a shell, so that signals reach the application itself.</summary>
 internal sealed record ChildCommand(IReadOnlyList<string> Words)
 {
-    /// <summary>Splits at white space, with the quotes and backslashes of a shell.</summary>
+    /// <summary>Splits at white space, with the quotes and backslashes of a shell. On Windows backslashes belong to paths.</summary>
     public static ChildCommand Parse(string line)
     {
         List<string> words = [];
@@ -28,7 +29,7 @@ internal sealed record ChildCommand(IReadOnlyList<string> Words)
 
             word ??= new StringBuilder();
             bool escapes = c == '\\' && i + 1 < line.Length && (quote is null || (quote == '"' && line[i + 1] is '"' or '\\' or '$'));
-            if (escapes) word.Append(line[++i]);
+            if (escapes && !OperatingSystem.IsWindows()) word.Append(line[++i]);
             else if (c == quote) quote = null;
             else if (quote is null && c is '"' or '\'') quote = c;
             else if (quote is null && ";&|<>".Contains(c)) throw new SettingsException($"exec: '{c}' needs a shell; use sh -c '...'");
@@ -43,18 +44,17 @@ internal sealed record ChildCommand(IReadOnlyList<string> Words)
     /// <summary>Forwards signals until the child exits, and returns its exit code. Dying of a forwarded signal counts as 0.</summary>
     public async Task<int> RunAsync(StopSignals signals, ILogger log)
     {
-        const int KilledBySignal = 128;
         using var child = Start();
         var exited = child.WaitForExitAsync();
         int? forwarded = null;
         while (await Task.WhenAny(exited, signals.Received.WaitToReadAsync().AsTask()).ConfigureAwait(false) != exited)
         {
             forwarded = await signals.Received.ReadAsync().ConfigureAwait(false);
-            StopSignals.Send(child.Id, forwarded.Value);
+            ProcessCalls.Forward(forwarded.Value, child.Id);
         }
 
         log.LogInformation("{Command} exited with code {Code}", Words[0], child.ExitCode);
-        return child.ExitCode == KilledBySignal + forwarded ? ExitCode.Ok : child.ExitCode;
+        return forwarded is { } signal && child.ExitCode == ProcessCalls.ExitCodeOf(signal) ? ExitCode.Ok : child.ExitCode;
     }
 
     private Process Start()

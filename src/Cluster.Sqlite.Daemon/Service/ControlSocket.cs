@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Cluster.Node.Configuration;
-using Cluster.Sqlite.Capture;
+using Cluster.Storage.Files;
 
 namespace Cluster.Node.CommandLine.Sqlite;
 

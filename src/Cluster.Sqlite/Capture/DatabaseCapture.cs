@@ -267,7 +267,7 @@ internal sealed class DatabaseCapture : IDisposable
 
     private static bool IsComplete(WalIndex? index) => index is { } known && known.Backfilled == known.Frames;
 
-    private (ulong Database, ulong Wal, ulong Index) ReadInodes() => FileStatus.InodesOf(_path, _pin);
+    private (ulong Database, ulong Wal, ulong Index) ReadInodes() => _pin.ReadInodes(_path);
 
     /// <summary>I5. A new time alone may come from `touch`, so it costs only a full copy. Returns the present stamp.</summary>
     private DatabaseStamp? CompareStamp()

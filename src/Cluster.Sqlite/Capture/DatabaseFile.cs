@@ -1,3 +1,4 @@
+using Cluster.Storage.Sqlite;
 using SQLitePCL;
 
 namespace Cluster.Sqlite.Capture;
@@ -10,6 +11,8 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
 {
     /// <summary>SQLite's VFS is written for reads of up to the largest page size.</summary>
     public const int ReadBytesMax = 65536;
+
+    private const int LockBytes = 512;
 
     // Positions in sqlite3_io_methods.
     private const int ReadMethod = 2;
@@ -34,9 +37,19 @@ internal readonly unsafe struct DatabaseFile(nint file, string path)
         }
     }
 
-    /// <summary>Bytes past the end of the file read as zeros.</summary>
+    /// <summary>Bytes past the end of the file read as zeros. So do the lock bytes, which Windows may refuse to read.</summary>
     public void Read(Span<byte> into, long offset)
     {
+        int lockStart = (int)Math.Clamp(LtxFormat.LockOffset - offset, 0, into.Length);
+        int lockEnd = (int)Math.Clamp(LtxFormat.LockOffset + LockBytes - offset, 0, into.Length);
+        ReadRange(into[..lockStart], offset);
+        into[lockStart..lockEnd].Clear();
+        ReadRange(into[lockEnd..], offset + lockEnd);
+    }
+
+    private void ReadRange(Span<byte> into, long offset)
+    {
+        if (into.IsEmpty) return;
         fixed (byte* bytes = into)
         {
             int code = ((delegate* unmanaged<nint, byte*, int, long, int>)Method(ReadMethod))(file, bytes, into.Length, offset);

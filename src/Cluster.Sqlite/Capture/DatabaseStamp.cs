@@ -20,7 +20,9 @@ internal sealed record DatabaseStamp(WalIndex Index, long Bytes, DateTime Modifi
     /// <summary>Both comparisons need a read transaction that began before this stamp and is still open.</summary>
     public bool IsResizedOutsideSqlite(DatabaseStamp? now) => now is not null && HasNoCheckpointUntil(now) && now.Bytes != Bytes;
 
-    public bool IsModifiedOutsideSqlite(DatabaseStamp? now) => now is not null && HasNoCheckpointUntil(now) && now.ModifiedAt != ModifiedAt;
+    /// <summary>Windows may record the time of a checkpoint's write much later, so there only the audit can tell.</summary>
+    public bool IsModifiedOutsideSqlite(DatabaseStamp? now) =>
+        !OperatingSystem.IsWindows() && now is not null && HasNoCheckpointUntil(now) && now.ModifiedAt != ModifiedAt;
 
     private bool HasNoCheckpointUntil(DatabaseStamp now) => now.Index.Salt == Index.Salt
         ? now.Index.Backfilled == Index.Backfilled

@@ -1,3 +1,4 @@
+using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Files;
 using SQLitePCL;
 
 namespace Cluster.Sqlite.Capture;
@@ -100,6 +101,10 @@ internal sealed unsafe class SqliteConnection : IDisposable
         connection.File.Read(magic, 0);
         return magic.SequenceEqual("SQLite format 3\0"u8);
     }
+
+    /// <summary>Of the files that now have the database's names. An inode is not reused while its file is open.</summary>
+    public (ulong Database, ulong Wal, ulong Index) ReadInodes(string path) =>
+        (FileStatus.Of(path).Inode, FileStatus.Of(FilePath + "-wal").Inode, FileStatus.Of(FilePath + "-shm").Inode);
 
     public void SetBusyTimeout(TimeSpan timeout) => raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds);
 

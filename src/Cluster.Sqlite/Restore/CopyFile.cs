@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
@@ -17,7 +16,7 @@ namespace Cluster.Sqlite;
 /// I3. The magic is invalid while pages change. If the process dies then, readers get an error until the file is applied again.
 /// I4. The RESERVED lock is held throughout, which keeps other followers out.
 /// </summary>
-internal sealed partial class CopyFile : IDisposable
+internal sealed class CopyFile : IDisposable
 {
     public const int JournalModeAt = 18;
 
@@ -25,17 +24,10 @@ internal sealed partial class CopyFile : IDisposable
     private const int ChangeCounterAt = 24;
     private const int HeadBytes = 28;
 
-    // SQLite's lock bytes, counted from LtxFormat.LockOffset.
-    private const int Pending = 0;
-    private const int Reserved = 1;
-    private const int Shared = 2;
-    private const int SharedBytes = 510;
+    // SQLite's lock bytes.
+    private const int PendingAt = (int)LtxFormat.LockOffset, ReservedAt = PendingAt + 1, SharedAt = PendingAt + 2, SharedBytes = 510;
 
-    /// <summary>F_OFD_SETLK. Unlike a POSIX lock, it also excludes SQLite connections of the same process.</summary>
-    private const int SetLock = 37;
-    private const short WriteLock = 1;
-    private const short NoLock = 2;
-
+    private readonly RangeLock _pending, _reserved, _shared;
     private readonly SafeFileHandle _handle;
     private readonly IDataFile _file;
 
@@ -43,7 +35,10 @@ internal sealed partial class CopyFile : IDisposable
     {
         _handle = Platform.Files.OpenHandle(path, FileMode.OpenOrCreate);
         _file = Platform.Files.Wrap(_handle, path);
-        if (TryLock(WriteLock, Reserved))
+        _pending = new RangeLock(_handle, path, PendingAt, 1);
+        _reserved = new RangeLock(_handle, path, ReservedAt, 1);
+        _shared = new RangeLock(_handle, path, SharedAt, SharedBytes);
+        if (_reserved.TryTake())
             return;
         _file.Dispose();
         throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process already follows or writes {path}");
@@ -91,7 +86,7 @@ internal sealed partial class CopyFile : IDisposable
         try
         {
             // PENDING comes first. It keeps new readers out while the current ones finish.
-            while (!TryLock(WriteLock, Pending) || !TryLock(WriteLock, Shared, SharedBytes))
+            while (!_pending.TryTake() || !_shared.TryTake())
             {
                 // In WAL mode a connection holds its lock until it closes.
                 if (File.Exists(WalPath))
@@ -108,8 +103,8 @@ internal sealed partial class CopyFile : IDisposable
         }
         finally
         {
-            TryLock(NoLock, Shared, SharedBytes);
-            TryLock(NoLock, Pending);
+            _shared.Release();
+            _pending.Release();
         }
 
         _file.Sync();
@@ -118,8 +113,7 @@ internal sealed partial class CopyFile : IDisposable
     public void Dispose()
     {
         // A child process shares the descriptor between fork and exec, and would keep the lock for that long.
-        if (!_handle.IsClosed)
-            TryLock(NoLock, Reserved);
+        _reserved.Release();
         _file.Dispose();
     }
 
@@ -163,17 +157,4 @@ internal sealed partial class CopyFile : IDisposable
         BinaryPrimitives.WriteUInt32BigEndian(head[ChangeCounterAt..], counter);
         _file.Write(0, head);
     }
-
-    private bool TryLock(short type, int offset, int length = 1)
-    {
-        if (Control(_handle, SetLock, new RangeLock(type, 0, LtxFormat.LockOffset + offset, length, 0)) == 0)
-            return true;
-        return Marshal.GetLastPInvokeError() is Libc.EAGAIN or Libc.EACCES ? false : throw FileErrors.Last("lock", _file.Path);
-    }
-
-    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(SafeFileHandle file, int command, in RangeLock range);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private readonly record struct RangeLock(short Type, short Whence, long Start, long Length, int ProcessId);
 }

@@ -73,7 +73,11 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         else
             new DatabaseBuilder(output, options.Progress).Build(store, plan.Files, options.Parallelism, cancellation);
         if (options.IntegrityCheck != IntegrityCheck.None)
+        {
+            output.AdmitSqlite();
             CheckIntegrity(output.Content.Path);
+        }
+
         cancellation.ThrowIfCancellationRequested();
         if (Path.Exists(path))
             throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process created {path} during the restore");

@@ -40,7 +40,7 @@ internal sealed class WalWriter : IDisposable
         {
             PageSize = int.Parse(_connection.Execute("PRAGMA page_size")!, CultureInfo.InvariantCulture);
             _frame = new byte[SqliteWalReader.FrameHeaderBytes + PageSize];
-            _inodes = FileStatus.InodesOf(_connection.FilePath, _connection);
+            _inodes = _connection.ReadInodes(_connection.FilePath);
             string wal = _connection.FilePath + "-wal";
             Platform.Files.SyncFolder(Path.GetDirectoryName(wal)!);
             _wal = Platform.Files.Wrap(Platform.Files.OpenHandle(wal, FileMode.Open), wal);
@@ -59,7 +59,7 @@ internal sealed class WalWriter : IDisposable
     public uint Pages => Published is { Frames: > 0 } index ? index.Pages : (uint)(File.Length / PageSize);
 
     /// <summary>One of the three files was deleted or replaced, so new connections do not see what is written.</summary>
-    public bool IsDetached => FileStatus.InodesOf(_connection.FilePath, _connection) != _inodes;
+    public bool IsDetached => _connection.ReadInodes(_connection.FilePath) != _inodes;
 
     private DatabaseFile File => _connection.File;
 

@@ -70,7 +70,8 @@ internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) 
         ArchiveFileModes.Share(Address, pending.Content.Path);
         write(pending);
         File.SetLastWriteTimeUtc(pending.Content.Path, file.CreatedAt.UtcDateTime);
-        return (pending.Publish(replace), pending.Content.Length);
+        var bytes = pending.Content.Length;
+        return (pending.Publish(replace), bytes);
     }, cancellation);
 
     private void Prepare(string folder)

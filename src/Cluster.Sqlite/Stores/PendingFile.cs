@@ -75,6 +75,12 @@ internal sealed partial class PendingFile : ForwardStream
         _dirtyBytes = 0;
     }
 
+    /// <summary>On macOS the lock of a whole file conflicts with SQLite's locks, which then protect the file instead.</summary>
+    public void AdmitSqlite()
+    {
+        if (OperatingSystem.IsMacOS()) _files.Unlock(_handle);
+    }
+
     /// <summary>False if the name exists and may not be replaced.</summary>
     public bool Publish(bool replace)
     {

@@ -73,7 +73,7 @@ public sealed record ReplicaOptions
             return ReplicaUrl.Parse(url);
 
         // A mistyped URL must not become a local folder.
-        return ReplicaUrl.MistypedScheme().Match(urlOrPath) is { Success: true } typo
+        return ReplicaUrl.MistypedScheme().Match(urlOrPath) is { Success: true } typo && !System.IO.Path.IsPathFullyQualified(urlOrPath)
             ? throw ReplicaUrl.Invalid($"a URL begins like s3:// or file://, not '{typo.Value}'; put ./ before a folder of that name")
             : new() { Path = urlOrPath };
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Hosting;
 using Cluster.Node.Http;
+using Cluster.Storage.Files;
 
 namespace Cluster.Node.CommandLine;
 
@@ -21,7 +22,7 @@ internal static class TopVerb
         {
             var (node, output) = (AdminClient.UrlOf(parsed.GetValue(http)!), parsed.InvocationConfiguration.Output);
             var overview = await AskAsync(node, cancellation).ConfigureAwait(false);
-            bool isTerminal = !Console.IsOutputRedirected && Environment.GetEnvironmentVariable("TERM") is not (null or "dumb");
+            bool isTerminal = !Console.IsOutputRedirected && ProcessCalls.TryUseEscapes();
             if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(overview));
             else if (isTerminal && !parsed.GetValue(once)) await FollowAsync(node, overview, output).ConfigureAwait(false);
             else output.WriteLine(string.Join('\n', new TopText(int.MaxValue, int.MaxValue, hasColours: false).Of(overview)));

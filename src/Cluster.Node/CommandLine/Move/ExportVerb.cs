@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Hosting;
 using Cluster.Sqlite;
-using Cluster.Sqlite.Capture;
+using Cluster.Storage.Files;
 
 namespace Cluster.Node.CommandLine.Move;
 
@@ -51,12 +51,15 @@ internal static class ExportVerb
             var export = new FileSink(new RdbWriter(file, version ?? DumpFormat.Redis70), map, version);
             export.Write(cluster);
             file.Flush(flushToDisk: true);
+            long bytes = file.Length;
+            if (OperatingSystem.IsWindows()) file.Dispose();
             File.Move(file.Name, path, overwrite: true);
-            cluster.Log.Say($"exported {export.Keys} keys to {path} ({file.Length} bytes)");
+            cluster.Log.Say($"exported {export.Keys} keys to {path} ({bytes} bytes)");
             cluster.Log.Say("each key is as it was at one moment of the export; the file is one snapshot only if no client wrote");
         }
         finally
         {
+            if (OperatingSystem.IsWindows()) file.Dispose();
             File.Delete(file.Name);
         }
     }

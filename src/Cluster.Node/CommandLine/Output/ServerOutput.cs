@@ -21,7 +21,7 @@ internal sealed class ServerOutput : TextWriter
     /// <param name="errors">Receives the cause if standard output fails.</param>
     public ServerOutput(TextWriter to, TextWriter errors)
     {
-        Encoding = to.Encoding;
+        (Encoding, NewLine) = (to.Encoding, to.NewLine);
         _thread = new Thread(() => Pump(to, errors)) { IsBackground = true, Name = "output" };
         _thread.Start();
     }

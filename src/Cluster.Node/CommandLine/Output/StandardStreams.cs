@@ -1,4 +1,5 @@
-using System.Runtime.InteropServices;
+using System.Text;
+using Cluster.Storage.Files;
 
 namespace Cluster.Node.CommandLine;
 
@@ -6,36 +7,37 @@ namespace Cluster.Node.CommandLine;
 internal sealed class StandardOutputException(string cause) : Exception($"standard output cannot be written: {cause}");
 
 /// <summary>Keeps a closed standard stream, or one on a full disk, from ending the process with a stack trace.</summary>
-internal static partial class StandardStreams
+internal static class StandardStreams
 {
-    private const int GetDescriptorFlags = 1;
+    /// <summary>Of output that goes to a file or a pipe. The code page of a Windows console would lose characters.</summary>
+    public static Encoding PipeEncoding => OperatingSystem.IsWindows() ? new UTF8Encoding(false) : Console.OutputEncoding;
 
     /// <summary>Replaces the writers of the console, then runs the program. A verb whose output is lost fails.</summary>
     public static async Task<int> RunAsync(Func<Task<int>> program)
     {
+        // Unlike any other encoding, this leaves the console's code page as it is.
+        if (OperatingSystem.IsWindows()) Console.OutputEncoding = new UnicodeEncoding(bigEndian: false, byteOrderMark: false);
         Console.SetOut(Open(1, Console.OpenStandardOutput, static cause => throw new StandardOutputException(cause)));
         // There is no place left to report this failure. The next line is tried again.
         Console.SetError(Open(2, Console.OpenStandardError, static _ => { }));
         try
         {
+            Platform.Require();
             return await program().ConfigureAwait(false);
         }
-        catch (StandardOutputException e)
+        catch (Exception e) when (e is StandardOutputException or PlatformNotSupportedException)
         {
             await Console.Error.WriteLineAsync($"cluster: {e.Message}").ConfigureAwait(false);
-            return ExitCode.Failed;
+            return e is StandardOutputException ? ExitCode.Failed : ExitCode.Refused;
         }
     }
 
     private static StreamWriter Open(int descriptor, Func<Stream> open, Action<string> failed)
     {
-        // The runtime reuses the number of a closed descriptor for its own files. Those close on exec; an inherited one does not.
-        bool isInherited = Control(descriptor, GetDescriptorFlags) == 0;
-        return new StreamWriter(new GuardedStream(isInherited ? open() : null, failed), Console.OutputEncoding) { AutoFlush = true };
+        bool isRedirected = descriptor == 1 ? Console.IsOutputRedirected : Console.IsErrorRedirected;
+        var stream = new GuardedStream(ProcessCalls.IsInherited(descriptor) ? open() : null, failed);
+        return new StreamWriter(stream, isRedirected ? PipeEncoding : Console.OutputEncoding) { AutoFlush = true };
     }
-
-    [LibraryImport("libc", EntryPoint = "fcntl")]
-    private static partial int Control(int descriptor, int command);
 
     private sealed class GuardedStream(Stream? inner, Action<string> failed) : Stream
     {

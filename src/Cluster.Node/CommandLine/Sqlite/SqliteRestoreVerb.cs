@@ -113,7 +113,8 @@ internal sealed class SqliteRestoreVerb
 
         return ExitCode.Ok;
 
-        static string OutputPath(string text) => string.IsNullOrWhiteSpace(text) || text.EndsWith('/') || Directory.Exists(text)
+        static string OutputPath(string text) => string.IsNullOrWhiteSpace(text) || Path.EndsInDirectorySeparator(text)
+            || Directory.Exists(text)
             ? throw new SettingsException($"-o: expected the path of a file, got '{text}'")
             : SqliteConfig.ExpandPath(text);
     }

@@ -22,14 +22,18 @@ internal static class KeepAlive
         if ((int)silence.TotalSeconds is not (> 0 and var seconds)) return;
         try
         {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, Math.Max(1, seconds / Probes));
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         }
         catch (ObjectDisposedException)
         {
             // The connection has ended already.
+        }
+        catch (SocketException) when (!OperatingSystem.IsLinux())
+        {
+            // Wine keeps its own times, and macOS refuses options after a reset. Neither may keep a client from being served.
         }
     }
 }

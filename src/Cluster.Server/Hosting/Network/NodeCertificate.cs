@@ -189,6 +189,10 @@ internal sealed class NodeCertificate : IDisposable
         }
     }
 
+    /// <summary>Windows makes TLS connections in another process, which cannot reach a key that was read from a PEM file.</summary>
+    internal static X509Certificate2 ForTls(X509Certificate2 pem) =>
+        OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null) : pem;
+
     private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>
         chain.IntermediateCertificates.Prepend(chain.TargetCertificate).Select(certificate => certificate.Thumbprint);
 
@@ -221,9 +225,9 @@ internal sealed class NodeCertificate : IDisposable
     {
         string? key = files.Key.Length > 0 ? files.Key : null;
         if (key is null && !File.ReadAllText(files.Certificate).Contains("PRIVATE KEY", StringComparison.Ordinal)) return [];
-        var all = new X509Certificate2Collection(files.Password.Length > 0
+        var all = new X509Certificate2Collection(ForTls(files.Password.Length > 0
             ? X509Certificate2.CreateFromEncryptedPemFile(files.Certificate, files.Password, key)
-            : X509Certificate2.CreateFromPemFile(files.Certificate, key));
+            : X509Certificate2.CreateFromPemFile(files.Certificate, key)));
         all.ImportFromPemFile(files.Certificate);
         return all;
     }

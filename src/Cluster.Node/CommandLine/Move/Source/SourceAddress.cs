@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Cluster.Node.Hosting;
 
 namespace Cluster.Node.CommandLine.Move;
 
@@ -78,7 +79,8 @@ internal sealed class SourceAddress
                 : throw new AuthenticationException($"its certificate is not trusted for this name ({errors})."));
         var options = new SslClientAuthenticationOptions { TargetHost = host };
         if (Environment.GetEnvironmentVariable(CertificateVariable) is { Length: > 0 } file)
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(file), null, true);
+            options.ClientCertificateContext =
+                SslStreamCertificateContext.Create(NodeCertificate.ForTls(X509Certificate2.CreateFromPemFile(file)), null, true);
         secured.AuthenticateAsClient(options);
         return secured;
     }

@@ -140,6 +140,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_stopped_node_leaves_no_threads_open_files_or_console_output()
     {
         using var folder = new TemporaryFolder();

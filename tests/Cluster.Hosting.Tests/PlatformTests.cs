@@ -68,7 +68,7 @@ public class PlatformTests
         const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration|AppDomain\."
             + @"|AppContext\.Set|GCSettings\.|SetCurrentDirectory|DefaultThreadCurrent|AWSConfigs|new StopSignals";
         var embedded = Repository.Sources("src")
-            .Where(file => !Regex.IsMatch(file, @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs)"));
+            .Where(file => !Regex.IsMatch(file.Replace('\\', '/'), @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs)"));
         Assert.All(embedded, file => Assert.DoesNotMatch(processWide, File.ReadAllText(file)));
     }
 

@@ -7,18 +7,26 @@ namespace Cluster.Hosting.Tests;
 
 public class ReadmeTests(ITestOutputHelper log)
 {
+    /// <summary>.ci/install runs it.</summary>
+    private const string WithoutBash = "`dotnet run -c Release --project src/Cluster.Node -- node`";
+
     /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
 
-    private static readonly string Readme = File.ReadAllText(Path.Combine(Clone ?? Repository.Root, "README.md"));
+    /// <summary>Inside tests/windows/session, which has its own network.</summary>
+    private static readonly bool UsesWine = Environment.GetEnvironmentVariable("CLUSTER_README_WINE") == "1";
+
+    private static readonly string Readme = Repository.Text(Clone ?? Repository.Root, "README.md");
 
     [Fact, Trait("Tier", "2")]
     public async Task Every_command_prints_what_the_readme_shows()
     {
         using var folder = new TemporaryFolder();
-        File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), Path.Combine(AppContext.BaseDirectory, "Cluster.Node"));
+        File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
         File.CreateSymbolicLink(Path.Combine(folder.Path, "hocon"), Repository.Path("hocon"));
-        using var terminal = new Terminal(Clone ?? folder.Path, Clone is null, Clone is null ? Client.Patience : TimeSpan.FromMinutes(30));
+        var patience = Clone is null ? Client.Patience : TimeSpan.FromMinutes(30);
+        using var terminal = new Terminal(Clone ?? folder.Path, ownNetwork: Clone is null && !UsesWine, patience);
+        if (UsesWine) await terminal.UseWindowsAsync(Repository.Path("tests", "windows", "run"));
         var steps = Regex.Matches(Readme, @"^\$ (.*)\n((?:(?!\$ |```).*\n)*)", RegexOptions.Multiline);
         Assert.NotEmpty(steps);
         foreach (var (command, shown) in steps.Select(step => (step.Groups[1].Value, step.Groups[2].Value)))
@@ -34,13 +42,13 @@ public class ReadmeTests(ITestOutputHelper log)
     [Fact]
     public void The_readme_has_no_code_but_its_commands_and_the_compiled_example()
     {
-        string example = $"```csharp\n{File.ReadAllText(Repository.Path("examples", "embedded", "Program.cs"))}```";
+        string example = $"```csharp\n{Repository.Text("examples", "embedded", "Program.cs")}```";
         Assert.Contains(example, Readme);
         var excerpt = Regex.Match(Readme.Replace(example, ""), @"```csharp\n(.+?)```", RegexOptions.Singleline);
-        Assert.Contains(excerpt.Groups[1].Value, File.ReadAllText(Repository.Path("examples", "bank", "Program.cs")));
+        Assert.Contains(excerpt.Groups[1].Value, Repository.Text("examples", "bank", "Program.cs"));
         string rest = Readme.Replace(example, "").Replace(excerpt.Value, "");
         string prose = Regex.Replace(rest, @"```console\n\$ .*?```", "", RegexOptions.Singleline);
-        Assert.DoesNotMatch(@"```|\n    |`(\./cluster|dotnet|redis-cli|curl) ", prose);
+        Assert.DoesNotMatch(@"```|\n    |`(\./cluster|dotnet|redis-cli|curl) ", prose.Replace(WithoutBash, ""));
     }
 
     private async Task CheckAsync(Terminal terminal, string command, string shown)

@@ -113,7 +113,7 @@ public class StarvedPoolTests
             "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0", .. settings.Select(setting => $"{setting.Key}={setting.Value}"),
         ];
         var arguments = definitions.SelectMany(definition => new[] { "-D", definition });
-        string program = Path.Combine(AppContext.BaseDirectory, "Cluster.Node");
+        string program = BuiltProgram.File;
         return Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
     }
 }

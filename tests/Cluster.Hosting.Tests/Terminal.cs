@@ -33,7 +33,7 @@ internal sealed class Terminal : IDisposable
         })!;
         _shell.ErrorDataReceived += (_, line) => _errors.Enqueue(line.Data);
         _shell.BeginErrorReadLine();
-        _shell.StandardInput.WriteLine(Preamble);
+        _shell.StandardInput.WriteLine(Preamble.ReplaceLineEndings());
     }
 
     public string Errors => string.Join('\n', _errors);
@@ -50,6 +50,11 @@ internal sealed class Terminal : IDisposable
 
         throw new EndOfStreamException($"the shell has ended: {Errors}");
     }
+
+    /// <summary>From now on ./cluster runs on .NET for Windows, and kill takes the process ids of Wine.</summary>
+    public Task UseWindowsAsync(string run) => RunAsync(
+        $"./cluster() {{ '{run}' '{AppContext.BaseDirectory}Cluster.Node.dll' \"$@\"; }}; "
+        + "kill() { for pid; do [[ $pid = -* ]] || wine taskkill /f /pid $pid >&2 || return; done; }");
 
     /// <summary>Leaves the command running, as in another terminal, and returns its first lines.</summary>
     public Task<(string Output, bool Succeeded)> StartAsync(string command, int lines) =>

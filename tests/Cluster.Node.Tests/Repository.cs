@@ -13,7 +13,7 @@ internal static class Repository
         string path = Path(folder);
         if (!Directory.Exists(path)) return [];
         return Directory.EnumerateFiles(path, "*.cs", SearchOption.AllDirectories)
-            .Where(file => !file.Contains("/obj/", StringComparison.Ordinal) && !file.Contains("/bin/", StringComparison.Ordinal));
+            .Where(file => !PartsOf(file).Any(part => part is "bin" or "obj"));
     }
 
     /// <summary>Sources, scripts, settings and documents, without golden files.</summary>
@@ -24,10 +24,15 @@ internal static class Repository
         return folders.SelectMany(folder => Directory.EnumerateFiles(Path(folder), "*", SearchOption.AllDirectories))
             .Concat(Directory.EnumerateFiles(Root))
             .Where(file => extensions.Contains(System.IO.Path.GetExtension(file)))
-            .Where(file => !file[Root.Length..].Split('/').Any(part => part is "bin" or "obj" or "fixtures"));
+            .Where(file => !PartsOf(file).Any(part => part is "bin" or "obj" or "fixtures"));
     }
 
     public static IEnumerable<string> Documents() => Files().Where(file => file.EndsWith(".md", StringComparison.Ordinal));
+
+    /// <summary>With LF, whatever line ends the checkout has.</summary>
+    public static string Text(params string[] parts) => File.ReadAllText(Path(parts)).Replace("\r\n", "\n");
+
+    private static string[] PartsOf(string file) => file[Root.Length..].Split('/', '\\');
 
     private static string Find()
     {

@@ -35,7 +35,7 @@ public partial class TidyTests
     {
         foreach (string file in Repository.Sources("src").Concat(Repository.Sources("tests")))
         {
-            string text = File.ReadAllText(file);
+            string text = Repository.Text(file);
             Assert.False(BlockNamespace().IsMatch(text), $"{Name(file)} has a namespace in braces");
             Assert.True(
                 text.EndsWith('\n') && !text.EndsWith("\n\n", StringComparison.Ordinal), $"{Name(file)} does not end with one line end");

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
 using Cluster.Scenarios.Harness;
@@ -101,7 +102,7 @@ public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
 
     private static long ResidentBytes(Member node)
     {
-        string line = File.ReadLines($"/proc/{node.Process!.Id}/status").First(line => line.StartsWith("VmRSS:", StringComparison.Ordinal));
-        return 1024 * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1]);
+        using var process = Process.GetProcessById(node.Process!.Id);
+        return process.WorkingSet64;
     }
 }

@@ -118,6 +118,7 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
     /// from stale state.
     /// </summary>
     [Fact]
+    [Trait("Platform", "Linux")]
     public Task A_leader_that_slept_answers_nothing_stale_loses_nothing_and_rejoins() => shared.RunAsync(output, async cluster =>
     {
         var topology = await cluster.LedTopologyAsync();

@@ -46,6 +46,7 @@ public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
 
     [Fact]
     [Trait("Guarantee", "G9")]
+    [Trait("Platform", "Linux")]
     public Task A_node_with_the_copied_identity_of_a_living_one_refuses() => shared.RunAsync(output, async cluster =>
     {
         var original = cluster.All[2];

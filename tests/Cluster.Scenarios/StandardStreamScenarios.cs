@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
+[Trait("Platform", "Linux")]
 public sealed class StandardStreamScenarios : IDisposable
 {
     private readonly Folder _folder = new();

@@ -68,6 +68,7 @@ public class StartScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task The_nodes_of_a_local_cluster_end_with_it_however_it_ends()
     {
         using var folder = new Folder();

@@ -69,6 +69,7 @@ public sealed class OpeningPluginLogTests : IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_log_that_fails_to_open_releases_its_lock_and_files()
     {
         PluginLog log = Opening();

@@ -73,6 +73,7 @@ public sealed class SlotManagerTests : IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public void A_journal_behind_a_broken_link_is_reported_and_read_once_it_is_back()
     {
         InSystem((kit, policies) => Ask(kit, Manager(kit, policies), new SetSlotLimits(7, 5000, 60_000_000)));

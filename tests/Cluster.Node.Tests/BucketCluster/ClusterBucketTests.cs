@@ -234,6 +234,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_closed_copy_is_private_and_is_discarded_only_after_its_bucket_was_deleted()
     {
         string folder = Path.Combine(_folder.Path, "a");

@@ -14,6 +14,7 @@ public class KeepAliveTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Platform", "Linux")]
     public async Task The_kernel_has_a_keepalive_timer_for_a_silent_client(bool hasTls)
     {
         using var folder = new TemporaryFolder();

@@ -170,6 +170,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task An_export_follows_a_link_and_refuses_a_special_file()
     {
         string real = Path.Combine(_folder.Path, "real"), pipe = Path.Combine(_folder.Path, "pipe");

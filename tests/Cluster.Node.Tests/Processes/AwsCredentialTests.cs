@@ -85,7 +85,7 @@ public sealed class AwsCredentialTests : IDisposable
         await using var server = await HttpServer.StartAsync(socket.LocalEndPoint!, AnswerAsync, _ => socket);
         string url = $"http://{socket.LocalEndPoint}";
         var start = new ProcessStartInfo(
-            Path.Combine(AppContext.BaseDirectory, "Cluster.Node"), ["sqlite", "ltx", $"s3://bucket/app?endpoint={url}"])
+            BuiltProgram.File, ["sqlite", "ltx", $"s3://bucket/app?endpoint={url}"])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -10,7 +10,7 @@ namespace Cluster.Node.Tests.Processes;
 /// <summary>Runs the program as a separate process and reads its output.</summary>
 internal sealed partial class NodeProcess : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     /// <summary>Every listener on a free port; the ready line says which.</summary>
     private static readonly string[] FreePorts =
@@ -49,8 +49,9 @@ internal sealed partial class NodeProcess : IDisposable
 
     private static NodeProcess Start(string[] arguments, long heapBytes, params (string, string)[] variables)
     {
-        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Cluster.Node"))
+        var start = new ProcessStartInfo(BuiltProgram.File)
         {
+            RedirectStandardInput = OperatingSystem.IsWindows(),
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             UseShellExecute = false,
@@ -58,6 +59,7 @@ internal sealed partial class NodeProcess : IDisposable
         if (heapBytes > 0) start.Environment["DOTNET_GCHeapHardLimit"] = $"{heapBytes:X}";
         foreach (var (name, value) in variables) start.Environment[name] = value;
         foreach (string argument in arguments) start.ArgumentList.Add(argument);
+        if (start.RedirectStandardInput && arguments is ["node", ..]) start.ArgumentList.Add("--with-parent");
         return new NodeProcess(Process.Start(start)!);
     }
 
@@ -85,7 +87,11 @@ internal sealed partial class NodeProcess : IDisposable
 
     public void Kill() => _process.Kill();
 
-    public void Terminate() => _ = Signal(_process.Id, 15);
+    public void Terminate()
+    {
+        if (OperatingSystem.IsWindows()) _process.StandardInput.WriteLine();
+        else _ = Signal(_process.Id, 15);
+    }
 
     public async Task<int> ExitCodeAsync()
     {

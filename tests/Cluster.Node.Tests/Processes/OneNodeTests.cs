@@ -127,6 +127,7 @@ public class OneNodeTests
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_local_cluster_stops_its_nodes_on_SIGTERM()
     {
         using var folder = new TemporaryFolder();
@@ -142,6 +143,7 @@ public class OneNodeTests
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_node_of_a_local_cluster_stops_cleanly_when_terminal_and_parent_both_signal()
     {
         using var folder = new TemporaryFolder();

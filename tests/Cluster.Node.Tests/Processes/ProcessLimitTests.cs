@@ -26,6 +26,7 @@ public class ProcessLimitTests
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_command_that_waits_for_a_file_does_not_stop_other_clients()
     {
         using var folder = new TemporaryFolder();

@@ -62,6 +62,7 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_link_to_a_lost_database_does_not_skip_the_restore()
     {
         File.CreateSymbolicLink(Output, $"{_folder}/target.db");

@@ -212,6 +212,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task The_replica_file_is_read_only_and_follows_during_a_read()
     {
         await using var node = new TestDatabase(Log);
@@ -318,6 +319,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task Files_have_the_same_permissions_after_a_takeover()
     {
         await using TestDatabase first = new(Log), second = new(Log);

@@ -47,6 +47,7 @@ public class BucketHttpScenarios
     ];
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_node_loads_buckets_on_first_use_serves_every_route_and_stops_cleanly()
     {
         using var folder = new Folder();

@@ -43,7 +43,8 @@ internal sealed partial class NodeProcess : IDisposable
     }
 
     public static string DefaultProgram =>
-        Environment.GetEnvironmentVariable("CLUSTER_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "Cluster.Node");
+        Environment.GetEnvironmentVariable("CLUSTER_PROGRAM")
+        ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Cluster.Node.exe" : "Cluster.Node");
 
     public int Id => _process.Id;
 
@@ -129,7 +130,9 @@ internal sealed partial class NodeProcess : IDisposable
     public void Send(Signal signal)
     {
         _log.Note($"{signal} to process {Id}");
-        Signals.Send(Id, signal);
+        if (OperatingSystem.IsWindows() && signal == Signal.Kill) _process.Kill();
+        else if (OperatingSystem.IsWindows() && signal == Signal.Terminate) _process.StandardInput.WriteLine();
+        else Signals.Send(Id, signal);
         if (signal is Signal.Kill or Signal.Terminate) WasEnded = true;
         if (signal == Signal.Stop) IsStopped = true;
         if (signal == Signal.Continue) IsStopped = false;

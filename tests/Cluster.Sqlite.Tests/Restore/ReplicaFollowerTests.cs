@@ -182,7 +182,9 @@ public sealed class ReplicaFollowerTests : IDisposable
 
     private void AssertCopyAt(ulong id)
     {
-        var (expected, actual) = (Fixtures.Database("ltx-v3-block", new TxId(id)), File.ReadAllBytes(_replica.Output));
+        using var copy = Platform.Files.OpenHandle(_replica.Output, FileMode.Open, FileAccess.Read);
+        var (expected, actual) = (Fixtures.Database("ltx-v3-block", new TxId(id)), new byte[RandomAccess.GetLength(copy)]);
+        RandomAccess.Read(copy, actual, 0);
         actual.AsSpan(24, 4).CopyTo(expected.AsSpan(24));
         Assert.Equal(expected, actual);
         Assert.Equal($"{id:x16}\n", File.ReadAllText(_replica.Output + "-txid"));

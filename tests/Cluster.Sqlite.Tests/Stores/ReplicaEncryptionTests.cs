@@ -1,3 +1,4 @@
+using System.Formats.Tar;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;
@@ -45,7 +46,10 @@ public sealed class ReplicaEncryptionTests : IDisposable
     [Fact]
     public async Task The_golden_replica_is_restored_and_its_recipients_are_recognized()
     {
-        Tool.Run("cp", [], "-r", Fixtures.PathOf("replica-v1/replica"), _replica.Store.Address);
+        using var golden = new MemoryStream();
+        await TarFile.CreateFromDirectoryAsync(Fixtures.PathOf("replica-v1/replica"), golden, includeBaseDirectory: false);
+        golden.Position = 0;
+        await TarFile.ExtractToDirectoryAsync(golden, Directory.CreateDirectory(_replica.Store.Address).FullName, overwriteFiles: false);
         await Open([Recipient], []).CheckAsync();
         await Assert.ThrowsAsync<AgeException>(() => Open([AgeIdentity.Generate().Recipient.ToString()], []).CheckAsync());
         Assert.Equal(Fixtures.Read("replica-v1/expected.db"), await _replica.RestoreAsync(store: Open([], [Identity])));

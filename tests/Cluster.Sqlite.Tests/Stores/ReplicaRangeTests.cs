@@ -55,7 +55,8 @@ public sealed class ReplicaRangeTests : IDisposable
                 Assert.Equal(bytes[offset..(offset + count)], Read(content, offset, count));
             Assert.Throws<LtxException>(() => Read(content, length - 1, 2));
 
-            foreach (var replacement in new[] { length + 1, 50 })
+            // Windows replaces no open file.
+            foreach (var replacement in OperatingSystem.IsWindows() && store.Type == "file" ? [] : new[] { length + 1, 50 })
             {
                 await WriteAsync(store, replacement);
                 if (store.Type == "file" || length < RemoteReplicaFile.HeadBytes)

@@ -6,6 +6,7 @@ namespace Cluster.Sqlite.Tests;
 public sealed class SpoolTests
 {
     [Fact]
+    [Trait("Platform", "Linux")]
     public void A_bit_that_flips_on_disk_is_not_read()
     {
         using var folder = new ReplicaFolder();

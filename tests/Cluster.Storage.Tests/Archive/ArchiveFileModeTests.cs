@@ -6,6 +6,7 @@ using Xunit;
 namespace Cluster.Storage.Tests.Archive;
 
 [SupportedOSPlatform("linux")]
+[Trait("Platform", "Linux")]
 public sealed class ArchiveFileModeTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("modes-").FullName;

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;
 
+[Trait("Platform", "Linux")]
 public sealed class BoundedFileLayerTests : IDisposable
 {
     private const int Limit = 4;

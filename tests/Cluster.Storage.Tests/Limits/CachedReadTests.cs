@@ -6,6 +6,7 @@ namespace Cluster.Storage.Tests.Limits;
 /// <summary>
 /// Reads that must never wait for the disk. File systems without support (overlayfs, tmpfs) leave all reads to the blocking path.
 /// </summary>
+[Trait("Platform", "Linux")]
 public sealed class CachedReadTests : IDisposable
 {
     private const int POSIX_FADV_DONTNEED = 4;

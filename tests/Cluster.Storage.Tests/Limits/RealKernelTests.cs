@@ -8,6 +8,7 @@ using Xunit;
 namespace Cluster.Storage.Tests.Limits;
 
 /// <summary>Full and read-only file systems and invalid paths, as a real kernel reports them.</summary>
+[Trait("Platform", "Linux")]
 public sealed class RealKernelTests
 {
     private const int ValueBytes = 8000;

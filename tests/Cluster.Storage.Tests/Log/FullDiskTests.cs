@@ -248,6 +248,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public void A_real_device_without_space_gives_a_typed_error()
     {
         if (!File.Exists("/dev/full"))

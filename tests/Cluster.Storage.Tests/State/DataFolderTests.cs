@@ -35,6 +35,7 @@ public sealed partial class DataFolderTests : IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public void A_released_folder_is_free_while_a_starting_child_process_still_shares_its_descriptor()
     {
         using var first = DataFolderLock.Acquire(_root);
@@ -59,6 +60,7 @@ public sealed partial class DataFolderTests : IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public void New_folders_and_files_are_private_and_existing_folders_keep_their_mode()
     {
         const UnixFileMode Shared = ReadWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute;

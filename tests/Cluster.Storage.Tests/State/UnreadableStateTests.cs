@@ -67,6 +67,7 @@ public sealed class UnreadableStateTests
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public void An_inaccessible_state_file_does_not_create_a_new_node()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-circle-").FullName;

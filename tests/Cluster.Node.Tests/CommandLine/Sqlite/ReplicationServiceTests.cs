@@ -70,6 +70,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task The_socket_is_private_and_replaces_neither_a_file_nor_a_live_socket()
     {
         File.WriteAllText(Expand("@/s"), "");
@@ -149,6 +150,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task A_link_within_a_folder_is_not_a_second_database()
     {
         File.CreateSymbolicLink(Expand("@/current.db"), "a.db");

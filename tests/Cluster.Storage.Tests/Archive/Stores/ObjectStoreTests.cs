@@ -91,6 +91,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
     }
 
     [Fact]
+    [Trait("Platform", "Linux")]
     public async Task An_upload_in_flight_does_not_recreate_a_folder_that_has_gone()
     {
         var mount = Directory.CreateDirectory(Path.Combine(_root, "mount")).FullName;

@@ -31,7 +31,7 @@ internal static class KeepAlive
         {
             // The connection has ended already.
         }
-        catch (SocketException) when (!OperatingSystem.IsLinux())
+        catch (SocketException) when (Platform.IsPortable)
         {
             // Wine keeps its own times, and macOS refuses options after a reset. Neither may keep a client from being served.
         }

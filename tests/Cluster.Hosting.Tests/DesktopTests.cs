@@ -14,16 +14,18 @@ using Cluster.Scenarios.Harness;
 using Cluster.Sqlite.Client;
 using Cluster.Storage.Tests.Archive;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace Cluster.Hosting.Tests;
 
 /// <summary>What a developer does on any system. The last test runs the others on .NET for Windows, in folders that Linux shares.</summary>
-public sealed class DesktopTests : IDisposable
+public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
 {
     private const string FolderVariable = "CLUSTER_DESKTOP_FOLDER";
 
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _http = new();
+    private NodeProcess? _local;
 
     private string Root => Path.GetFullPath("Zoë 李", Environment.GetEnvironmentVariable(FolderVariable) ?? _folder.Path);
 
@@ -33,7 +35,7 @@ public sealed class DesktopTests : IDisposable
     [Fact, Trait("Tier", "2")]
     public async Task Three_local_nodes_keep_keys_and_rows_when_the_writer_is_killed()
     {
-        using var local = StartLocal();
+        var local = StartLocal();
         var nodes = await ReadyAsync(local);
         await ExpectAsync(nodes[0], "SET greeting hello", "+OK");
         await ExpectRowsAsync(nodes[0], "CREATE TABLE IF NOT EXISTS t(n PRIMARY KEY); REPLACE INTO t VALUES(1)", 1);
@@ -65,7 +67,7 @@ public sealed class DesktopTests : IDisposable
         Assert.True(report.AsSpan().IndexOf("Passed!"u8) >= 0, Encoding.UTF8.GetString(report));
         Assert.Equal(3, await RunApplicationAsync());
 
-        using var local = StartLocal();
+        var local = StartLocal();
         var nodes = await ReadyAsync(local);
         await ExpectAsync(nodes[0], "GET greeting", "still");
         await ExpectRowsAsync(nodes[0], "REPLACE INTO t VALUES(3)", 3);
@@ -75,6 +77,8 @@ public sealed class DesktopTests : IDisposable
 
     public void Dispose()
     {
+        _local?.Dispose();
+        log.WriteLine(_local?.Errors ?? "");
         _http.Dispose();
         _folder.Dispose();
     }
@@ -137,8 +141,9 @@ public sealed class DesktopTests : IDisposable
         return runs;
     }
 
-    private NodeProcess StartLocal() => NodeProcess.Start(
+    private NodeProcess StartLocal() => _local = NodeProcess.Start(
         "local", "--data", Root, "-D", $"cluster.archive.url={Path.Combine(Root, "archive")}",
+        "-D", "cluster.election-timeout=3s", "-D", "cluster.write-timeout=20s", // All of Wine's sockets wait for one thread.
         "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", $"akka.remote.dot-netty.tcp.port={Ports.TakeRange(3)}");
 
     private void Kill(string node)

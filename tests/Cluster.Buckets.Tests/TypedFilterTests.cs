@@ -76,6 +76,43 @@ public class TypedFilterTests : BucketTest
         Assert.Single(bucket.Find<Named>(named => named.Id == generated));
     }
 
+    [Fact]
+    public void An_upsert_by_an_id_of_zero_inserts_once()
+    {
+        var bucket = Open();
+        for (int i = 0; i < 3; i++) bucket.Upsert(bucket.Where<Line>(line => line.Id == 0), """{"$inc": {"amount": 1}}""");
+        Assert.Equal(new Line(0, 3), Assert.Single(bucket.Find<Line>()));
+    }
+
+    [Fact]
+    public void A_deletion_fails_on_a_document_that_loads_from_other_names_or_types()
+    {
+        var keys = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase) { ["ada"] = 1 }.Keys;
+        (string Stored, Expression<Func<Order, bool>> Test)[] cases =
+        [
+            ("""{"IsPaid": true}""", o => !o.IsPaid),
+            ("""{"Rank": 1}""", o => o.Rank == null),
+            ("""{"Lines": [{"amount": 1}]}""", o => o.Lines.Count < 1),
+            ("""{"lines": [{"amount": 2}, {"Amount": 1}]}""", o => !o.Lines.Any(line => line.Amount == 1)),
+            ("""{"key": {"$guid": "ffffffff-ffff-ffff-ffff-ffffffffffff"}}""", o => o.Key != Guid.AllBitsSet),
+            ("""{"at": "2027-01-01T00:00:00Z"}""", o => !(o.At > Noon)),
+            ("""{"day": 5}""", o => o.Day != DayOfWeek.Friday),
+            ("""{"counts": {"k": "1"}}""", o => o.Counts["k"] != 1),
+            ("""{"title": "Ada"}""", o => !keys.Contains(o.Name)),
+        ];
+        var bucket = Open();
+        Assert.All(cases, pair =>
+        {
+            bucket.Replace(1, pair.Stored, upsert: true);
+            Assert.False(pair.Test.Compile()(bucket.Get<Order>(1)!));
+            var failure = Record.Exception(() => bucket.Delete(bucket.Where(pair.Test)));
+            Assert.Equal(1, bucket.Count());
+            Assert.Equal(BucketError.InvalidInput, Assert.IsType<BucketException>(failure).Error);
+        });
+        bucket.Replace(1, """{"counts": {"K": 1}, "rank": 2.0, "Rank": 1}""");
+        Assert.Equal(1, bucket.Delete(bucket.Where<Order>(o => !o.IsPaid && o.Counts["k"] != 1 && o.Rank == 2)));
+    }
+
     private static Order Sample(int i) => new(
         i, new[] { "abc", "a.c", "$x", "É(", "" }[i % 5], i % 2 == 0, i == 9 ? float.NaN : i / 10f, i * 0.55m, Noon.AddDays(i),
         new Guid(i, 0, 0, new byte[8]), (char)('a' + i), (DayOfWeek)(i % 7), (DateTimeKind)(i % 3), i, i % 3 == 0 ? null : i,

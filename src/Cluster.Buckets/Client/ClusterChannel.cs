@@ -88,6 +88,10 @@ internal sealed class ClusterChannel : IBucketChannel
         || (e as HttpRequestException)?.HttpRequestError
             is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
 
+    /// <summary>An older node gives the same code to a command that it lacks.</summary>
+    private static bool IsNoBucket(BucketException e) =>
+        e.Error == BucketError.NotFound && e.Message.StartsWith("the cluster has no bucket ", StringComparison.Ordinal);
+
     private static Failure FailureOf(Uri node, int status, string body)
     {
         var error = ErrorReply.Parse(body);
@@ -109,7 +113,7 @@ internal sealed class ClusterChannel : IBucketChannel
         {
             int node = _nodes.Current;
             var (reply, failure) = await AttemptAsync(node, command, query, body.WrittenMemory, cancellation).ConfigureAwait(false);
-            if (failure is not { Cause: var cause } || (!isWrite && cause.Error == BucketError.NotFound)) return reply;
+            if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
             if (failure.IsAnswer) throw cause;
             isInDoubt |= isWrite && failure.IsInDoubt;
             if (failure.IsTransient) _nodes.Failed(node);

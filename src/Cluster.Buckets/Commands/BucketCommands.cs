@@ -19,6 +19,7 @@ internal static class BucketCommands
 
     private const string StepNames = "insert replace update delete find-and-modify index drop-index set-expiry delete-expired";
     private const int ChangesMax = 10_000;
+    private const int ReturnedBytesMax = 2 * RawBson.SizeMax;
 
     public static bool MayCreate(string name, BsonDocument? arguments = null) =>
         name is "insert" or "replace" or "index" or "set-expiry" or "transaction" || arguments?.GetValue("upsert", false) == true;
@@ -77,7 +78,7 @@ internal static class BucketCommands
         if (name == "transaction")
         {
             var steps = arguments.Documents("commands").Select(ParseStep).ToList();
-            return open => new BsonDocument("results", new BsonArray(steps.ConvertAll(step => step(open))));
+            return open => new BsonDocument("results", RunSteps(steps, open));
         }
 
         var write = ParseWrite(name, arguments);
@@ -87,6 +88,20 @@ internal static class BucketCommands
             bool isNew = name is "index" or "set-expiry" && open.Pages.PageCount == 0;
             return write(open).Add("newBucket", true, isNew && open.Pages.PageCount > 0);
         };
+    }
+
+    /// <summary>Each short step may return a whole document, so the size of the request does not bound the reply.</summary>
+    private static BsonArray RunSteps(List<Func<BucketTransaction, BsonDocument>> steps, BucketTransaction open)
+    {
+        var (results, bytes) = (new BsonArray(), 0L);
+        foreach (var result in steps.Select(step => step(open)))
+        {
+            if (result.Contains("document") && (bytes += RawBson.Encode(result).Length) > ReturnedBytesMax)
+                throw BucketException.Invalid($"the transaction returns more than {ReturnedBytesMax >> 20} MiB of documents; use pick");
+            results.Add(result);
+        }
+
+        return results;
     }
 
     private static Func<BucketTransaction, BsonDocument> ParseStep(BsonDocument step, int position)

@@ -134,6 +134,8 @@ internal sealed class FilterParser
                 return Elements(path, ParseField(FieldPath.Self, operand, depth), asDocuments: false);
             case "$elemMatch": return Elements(path, Parse(operand.AsBsonDocument, depth), asDocuments: true);
             case "$any": return Elements(path, Parse(operand.AsBsonDocument, depth, hasThis: true), asDocuments: false);
+            case NameCheck.Operator: return operand == BsonBoolean.True ? new NameCheck(path) : throw Needs("true");
+            case TypeCheck.Operator: return new TypeCheck(path, operand);
             case "$options": throw Needs("$regex");
             default:
                 throw BucketException.Invalid($"unknown operator {name} for {path}; expected $eq, $ne, $lt, $lte, $gt, $gte, $in, $nin, "

@@ -42,7 +42,7 @@ internal static class MemberConditions
         if (member.Id is null) return member.Has(condition);
         BsonArray others = [.. values.Select(value => BucketQuery.ById(value).OtherId).OfType<BsonValue>()];
         var filter = member.Has(condition, others is [] ? null : new("$in", others.AddRange(values)));
-        if (values is not [var id] || IdMember.IsUnset(id) || (member.Path == RawBson.IdName && others is [])) return filter;
+        if (values is not [var id and not (BsonNull or BsonArray)] || (member.Path == RawBson.IdName && others is [])) return filter;
         return filter.Add(FilterParser.OnInsert, new BsonDocument(RawBson.IdName, id).Set(member.Path, id));
     }
 

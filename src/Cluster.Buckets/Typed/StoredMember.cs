@@ -26,6 +26,13 @@ internal sealed record StoredMember(string Path, Type Type, JsonSerializerOption
     /// <summary>Set for the id member of the document itself.</summary>
     public IdMember? Id { get; init; }
 
+    /// <summary>The path from the document. An element that a filter tests has that of its list.</summary>
+    public string FullPath { get; private init; } = "";
+
+    /// <summary>Whether all its values are written as BSON types that compare with each other.</summary>
+    public bool HasOneType => Id is null && (ValueType.IsEnum
+        || (!HasOwnConverter && (ValueType.IsValueType ? ValueType != typeof(JsonElement) : Type == typeof(string))));
+
     private JsonConverter? Converter { get; init; }
 
     private JsonNumberHandling? Numbers { get; init; }
@@ -41,8 +48,9 @@ internal sealed record StoredMember(string Path, Type Type, JsonSerializerOption
         var ignored = MemberRules.AttributeOf<JsonIgnoreAttribute>(member)?.Condition;
         if (ignored == JsonIgnoreCondition.WhenWriting || (ignored is null && member.Set is null && MemberRules.IsLeftOut(member, Json)))
             return null;
-        return new(Below(member.Name), member.PropertyType, Json)
+        return new(Below(Path, member.Name), member.PropertyType, Json)
         {
+            FullPath = Below(FullPath, member.Name),
             Converter = member.CustomConverter,
             Numbers = member.NumberHandling ?? Contract.NumberHandling,
             OmitsDefault = (ignored ?? Json.DefaultIgnoreCondition) == JsonIgnoreCondition.WhenWritingDefault
@@ -53,12 +61,12 @@ internal sealed record StoredMember(string Path, Type Type, JsonSerializerOption
     /// <summary>An element of a list, or a value of a dictionary with string keys. Otherwise null.</summary>
     public StoredMember? Item(object? key) => (Kind, key) switch
     {
-        (JsonTypeInfoKind.Enumerable, int position and >= 0) => Element(Below($"{position}")),
-        (JsonTypeInfoKind.Dictionary, string name) => Element(Below(Json.DictionaryKeyPolicy?.ConvertName(name) ?? name)),
+        (JsonTypeInfoKind.Enumerable, int position and >= 0) => ElementAt($"{position}"),
+        (JsonTypeInfoKind.Dictionary, string name) => ElementAt(Json.DictionaryKeyPolicy?.ConvertName(name) ?? name),
         _ => null,
     };
 
-    public StoredMember Element(string path = "") => new(path, Contract.ElementType!, Json) { Numbers = Numbers };
+    public StoredMember Element() => new("", Contract.ElementType!, Json) { Numbers = Numbers, FullPath = FullPath };
 
     /// <summary>What the documents have in this place for those values.</summary>
     public BsonArray Store(IEnumerable<object?> values)
@@ -73,9 +81,11 @@ internal sealed record StoredMember(string Path, Type Type, JsonSerializerOption
             : JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(new Holder { Value = value }, holder), exact: true)["v"])];
     }
 
-    private string Below(string name) => name is "" or ['$', ..] || name.Contains('.')
+    private static string Below(string path, string name) => name is "" or ['$', ..] || name.Contains('.')
         ? throw BucketException.Invalid($"a filter cannot name the field '{name}': it is empty, has a dot or begins with $")
-        : Path == "" ? name : $"{Path}.{name}";
+        : path == "" ? name : $"{path}.{name}";
+
+    private StoredMember ElementAt(string name) => Element() with { Path = Below(Path, name), FullPath = Below(FullPath, name) };
 
     private sealed class Holder
     {

@@ -54,7 +54,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native
         return document;
     }
 
-    public BsonDocument FilterOf(LambdaExpression filter) => TranslatorOf(filter).Translate(filter.Body);
+    public BsonDocument FilterOf(LambdaExpression filter) => TranslatorOf(filter).TranslateChecked(filter.Body);
 
     public string FieldOf(LambdaExpression member) => FieldPath.Parse(TranslatorOf(member).Locate(member.Body).Path).Text;
 

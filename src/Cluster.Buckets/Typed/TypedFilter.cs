@@ -11,7 +11,19 @@ namespace Cluster.Buckets;
 /// <summary>Translates a C# condition on one parameter into a filter, or refuses it. No part of it runs on loaded objects.</summary>
 internal sealed class TypedFilter(ParameterExpression parameter, StoredMember root, IdMember? id = null)
 {
-    public BsonDocument Translate(Expression test) => test switch
+    private BsonDocument Checks { get; init; } = [];
+
+    /// <summary>
+    /// An object also loads from a name in another case, or a value of another type. A filter misses those, so its negation would match.
+    /// The checks for that come last, and thus see only the matches.
+    /// </summary>
+    public BsonDocument TranslateChecked(Expression test)
+    {
+        var filter = Translate(test);
+        return Checks.ElementCount == 0 ? filter : Join("$and", filter, Checks);
+    }
+
+    private BsonDocument Translate(Expression test) => test switch
     {
         _ when IsConstant(test) => Always((bool)Evaluate(test)!),
         UnaryExpression { NodeType: Not, Method: null } not => Negate(Translate(not.Operand)),
@@ -34,6 +46,8 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
             MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var key] } => Locate(owner).Item(ValueOf(key)),
             _ => null,
         } ?? throw Refuse(place, "it is not a stored field");
+        if (Unwrap(place) is MemberExpression { Expression: { } parent } && !IsNullable(parent) && root.Json.PropertyNameCaseInsensitive)
+            Check(member, NameCheck.Operator, true);
         return member.Path == id?.Name ? member with { Id = id } : member;
     }
 
@@ -52,10 +66,19 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
         object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
         bool isUsual = comparer is null || comparer == StringComparer.Ordinal
             || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
-        return isUsual ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
+        return isUsual && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
     }
 
-    private static BsonArray Store(StoredMember member, Expression place, object?[] values)
+    /// <summary>The keys of a dictionary, and a wrapper of a set, do not show their comparer.</summary>
+    private static bool IgnoresCase(IEnumerable values) => values is ICollection<string?> texts and not IList
+        && texts.SelectMany(text => new[] { text?.ToUpperInvariant(), text?.ToLowerInvariant() }).Except(texts).Take(1).Any(texts.Contains);
+
+    private void Check(StoredMember member, string name, BsonValue operand)
+    {
+        if (member.FullPath is [_, ..] path) Checks[path] = Checks.GetValue(path, new BsonDocument()).AsBsonDocument.Set(name, operand);
+    }
+
+    private BsonArray Store(StoredMember member, Expression place, object?[] values)
     {
         for (int i = 0; i < values.Length; i++)
         {
@@ -64,7 +87,9 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
             if (!TryNarrow(ref values[i], member.ValueType)) throw Refuse(place, $"{values[i]} is not a {member.ValueType.Name}");
         }
 
-        return member.Store(values);
+        var stored = member.Store(values);
+        if (member.HasOneType && stored.FirstOrDefault(value => !value.IsBsonNull) is { } sample) Check(member, TypeCheck.Operator, sample);
+        return stored;
     }
 
     /// <summary>As in C#, the right side is not evaluated if the left decides.</summary>
@@ -131,8 +156,8 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
             default: throw Refuse(call, "that method has no filter");
         }
 
-        static BsonDocument Inner(LambdaExpression test, StoredMember element) =>
-            new TypedFilter(test.Parameters[0], element).Translate(test.Body);
+        BsonDocument Inner(LambdaExpression test, StoredMember element) =>
+            new TypedFilter(test.Parameters[0], element) { Checks = Checks }.Translate(test.Body);
     }
 
     private BsonDocument Any(Expression place, Func<StoredMember, BsonDocument> test) =>
@@ -156,6 +181,7 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
         var member = Locate(place);
         if (member.HasOwnConverter) throw Refuse(place, "a converter changes its text");
         string text = ValueOf(other)?.ToString() ?? throw Refuse(call, "the text is null");
+        if (member.HasOneType) Check(member, TypeCheck.Operator, "");
         if (!ignoresCase && name != "Contains") return member.Has(name == "StartsWith" ? "$startsWith" : "$endsWith", text);
         var (start, end) = (name is "Equals" or "StartsWith" ? "^" : "", name is "Equals" or "EndsWith" ? @"\z" : "");
         return member.Has(new BsonDocument { { "$regex", start + PatternParser.Escape(text) + end }, { "$options", "i", ignoresCase } });

@@ -1,0 +1,45 @@
+using System.Text;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Matches everything, but fails on a document that has the field only in another case.</summary>
+internal sealed class NameCheck(FieldPath path) : Filter, IValueTest
+{
+    public const string Operator = "$checkName";
+
+    private readonly FieldPath _parent = new(string.Join('.', path.Names[..^1]));
+    private readonly byte[] _name = Encoding.UTF8.GetBytes(path.Names[^1]);
+
+    public override bool Matches(RawValue root) => !_parent.Any(root, this);
+
+    public bool Accepts(RawValue value)
+    {
+        if (!value.IsContainer || value.Field(_name).Exists) return false;
+        foreach (var part in value)
+        {
+            if (value.Type == BsonType.Array) Accepts(part);
+            else if (Encoding.UTF8.GetString(part.Name) is var name && name.Equals(path.Names[^1], StringComparison.OrdinalIgnoreCase))
+                throw BucketException.Invalid($"the filter tests {path}, but a document calls it {name}; use the stored names in Json");
+        }
+
+        return false;
+    }
+}
+
+/// <summary>Matches everything, but fails on a single value that does not compare with the sample.</summary>
+internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(path)
+{
+    public const string Operator = "$checkType";
+
+    private readonly byte _rank = KeyBuffer.Encode(sample)[0];
+
+    public override bool Matches(RawValue root) => !base.Matches(root);
+
+    protected override bool Test(RawValue value)
+    {
+        if (value.IsContainer || value.Type == BsonType.Null || KeyBuffer.Encode(value)[0] == _rank) return false;
+        throw BucketException.Invalid($"the filter tests {Path} as {sample.BsonType}, but a document has it as {value.Type}; "
+            + "check NativeValues and the converters, or convert the stored values");
+    }
+}

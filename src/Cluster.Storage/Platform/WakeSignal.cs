@@ -16,8 +16,8 @@ internal sealed unsafe partial class WakeSignal
     /// <summary>The kernel knows the word by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
-    /// <summary>The portable form waits on this instead. A release that comes after a timeout ends the next wait early.</summary>
-    private readonly SemaphoreSlim? _portable = Platform.IsPortable ? new SemaphoreSlim(0) : null;
+    /// <summary>The portable form waits on this instead. The slim kinds spin and yield first, which is slow on a busy machine.</summary>
+    private readonly AutoResetEvent? _portable = Platform.IsPortable ? new AutoResetEvent(false) : null;
 
     /// <summary>The C library has no function for it.</summary>
     public static long FutexCallOf(Architecture processor) =>
@@ -28,7 +28,7 @@ internal sealed unsafe partial class WakeSignal
         if (Interlocked.Exchange(ref _state[0], Signaled) != Waiting)
             return;
         if (_portable is not null)
-            _portable.Release();
+            _portable.Set();
         else
             _ = Call(FutexCall, ref _state[0], WakePrivate, 1, null);
     }
@@ -40,7 +40,7 @@ internal sealed unsafe partial class WakeSignal
         {
             var time = stackalloc long[] { millis / 1000, millis % 1000 * 1_000_000L };
             if (_portable is not null)
-                _portable.Wait(millis);
+                _portable.WaitOne(millis);
             else
                 _ = Call(FutexCall, ref _state[0], WaitPrivate, Waiting, millis == Timeout.Infinite ? null : time);
         }

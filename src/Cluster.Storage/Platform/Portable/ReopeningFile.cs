@@ -9,7 +9,7 @@ internal sealed class ReopeningFile(ReopeningFileLayer layer, IFileLayer disk, s
     private readonly ReaderWriterLockSlim _calls = new();
 
     private readonly Lock _reopening = new();
-    private IDataFile? _file;
+    private volatile IDataFile? _file;
     private bool _isDirty;
 
     /// <summary>A sync that the layer asked for has failed. The owner learns it from its own next one.</summary>
@@ -141,6 +141,7 @@ internal sealed class ReopeningFile(ReopeningFileLayer layer, IFileLayer disk, s
         try
         {
             ObjectDisposedException.ThrowIf(!IsInUse, this);
+            if (_file is { } open) return new Call(_calls, open);
             lock (_reopening)
                 return new Call(_calls, _file ??= disk.Open(Place, opening == FileOpening.Read ? opening : FileOpening.Write));
         }

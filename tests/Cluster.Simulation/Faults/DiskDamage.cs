@@ -21,6 +21,9 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
     private readonly List<Hit> _hits = [];
     private readonly HashSet<(SimulatedNode, string)> _files = [];
 
+    /// <summary>As they were before any hit, which may change the length in a header.</summary>
+    private readonly Dictionary<(SimulatedNode, SegmentHeader, int Offset), int> _batchBytes = [];
+
     private sealed record Hit(ShardGroup Shard, SimulatedNode Node, Lsn First, Lsn Last);
 
     public bool HasStruck { get; private set; }
@@ -78,7 +81,12 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
             (first, last, to) = (segment.First, segment.First - 1, SegmentHeader.Bytes);
             while (to < bytes.Length && BatchHeader.TryRead(bytes.AsSpan(to), out var batch) && batch.Last <= synced
                 && batch.First == last.Next)
-                (last, to) = (batch.Last, Math.Min(bytes.Length, to + batch.Length));
+            {
+                var place = (node, segment.Header, to);
+                _batchBytes.TryAdd(place, batch.Length);
+                (last, to) = (batch.Last, Math.Min(bytes.Length, to + _batchBytes[place]));
+            }
+
             if (last < first || (!isBad && IsHit(node)))
                 return;
         }

@@ -23,7 +23,7 @@ internal sealed class ConnectionSettings
         string nodes = Take("Nodes", "Node", "Server", "Host") ?? "";
         Nodes = [.. nodes.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(Address)];
         Database = Take("Database") ?? "";
-        Credentials = (Take("User", "User ID", "Username"), Take("Password", "Secret")) switch
+        Credentials = (Take("User", "User ID", "Username", "UID"), Take("Password", "Secret", "PWD")) switch
         {
             (null, null) => null,
             (_, null) => throw Invalid("has User but no Password"),

@@ -139,12 +139,7 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
         table.Columns.Add(SchemaTableColumn.DataType, typeof(Type));
         table.Columns.Add("DataTypeName", typeof(string));
         table.Columns.Add(SchemaTableColumn.AllowDBNull, typeof(bool));
-        for (int i = 0; i < Set.Columns.Length; i++)
-        {
-            var type = Set.Rows.Find(row => row[i] is not DBNull)?[i].GetType() ?? Affinity(i);
-            table.Rows.Add(GetName(i), i, -1, type, GetDataTypeName(i), true);
-        }
-
+        for (int i = 0; i < Set.Columns.Length; i++) table.Rows.Add(GetName(i), i, -1, CommonType(i), GetDataTypeName(i), true);
         return table;
     }
 
@@ -171,6 +166,19 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
 
     /// <summary>Before the first Read, types are those of the first row.</summary>
     private object Peek(int ordinal) => Set.Rows.ElementAtOrDefault(Math.Max(_row, 0)) is { } row ? At(row, ordinal) : DBNull.Value;
+
+    /// <summary>A DataTable converts each value to this type. A NUMERIC column has 10.00 as an integer, and 10.75 as a real.</summary>
+    private Type CommonType(int ordinal)
+    {
+        const long exactMax = 1L << 53;
+        var values = Set.Rows.Select(row => row[ordinal]).Where(value => value is not DBNull).ToList();
+        return values.Select(value => value.GetType()).Distinct().ToArray() switch
+        {
+            [] => Affinity(ordinal),
+            [var only] => only,
+            _ => values.TrueForAll(value => value is double or (>= -exactMax and <= exactMax)) ? typeof(double) : typeof(object),
+        };
+    }
 
     private Type Affinity(int ordinal)
     {

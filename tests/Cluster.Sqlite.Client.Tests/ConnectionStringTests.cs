@@ -22,7 +22,7 @@ public sealed class ConnectionStringTests(TestNode node)
     [Fact]
     public void Nodes_are_hosts_or_URLs() => Assert.Equal(
         "localhost:8379,[::1]:9,localhost",
-        new ClusterSqliteConnection("node = localhost, [::1]:9, HTTPS://localhost/; database=a;").DataSource);
+        new ClusterSqliteConnection("node = localhost, [::1]:9, HTTPS://localhost/; database=a; Uid=me; Pwd=x;").DataSource);
 
     [Fact]
     public void A_write_passes_over_a_node_that_is_down()

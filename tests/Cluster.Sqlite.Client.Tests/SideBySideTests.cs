@@ -101,6 +101,15 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void A_DataTable_keeps_the_values_of_a_column_with_several_types()
+    {
+        using var table = new DataTable();
+        table.Load(_cluster.ExecuteReader("VALUES(10, 1, 0.5), (10.75, 'a', 9007199254740993)"));
+        Assert.Equal([10.0, 1L, 0.5], table.Rows[0].ItemArray);
+        Assert.Equal([10.75, "a", 9007199254740993], table.Rows[1].ItemArray);
+    }
+
+    [Fact]
     public void A_large_value_and_the_version_are_the_same()
     {
         Alike(db => db.ExecuteScalar("SELECT @v", new { v = new byte[2 << 20] }));

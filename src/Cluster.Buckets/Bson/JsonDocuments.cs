@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Unicode;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -42,6 +43,7 @@ internal sealed class JsonDocuments
         try
         {
             if ((_scanned == 0 && !FindStart(ref rest, isEnd)) || !FindEnd(rest.Span, isEnd)) return null;
+            if (!Utf8.IsValid(rest.Span[.._scanned])) throw BucketException.Invalid("invalid JSON: the text is not UTF-8; convert it");
             var document = JsonInput.AsDocument(JsonInput.Parse(rest[.._scanned]), "a document");
             Skip(ref rest, _scanned);
             var after = rest.Span.TrimStart(" \t\r"u8);

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Cluster.Node.CommandLine;
 using Xunit;
 
@@ -29,6 +30,22 @@ public sealed class BucketVerbTests : IDisposable
         Assert.StartsWith("""{"documents":1,""", await RunAsync(0, "verify"));
         using (var file = File.OpenHandle(Bucket, access: FileAccess.Write)) RandomAccess.Write(file, [1], 10_000);
         Assert.Contains("page 1", await RunAsync(1, "verify"));
+    }
+
+    [Theory]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    public async Task An_import_reads_UTF16_and_names_a_wrong_encoding(string encoding)
+    {
+        const string Document = """{"_id":"é😀"}""";
+        string file = Bucket + ".json";
+        await File.WriteAllTextAsync(file, $"[\r\n{Document}\r\n]", Encoding.GetEncoding(encoding));
+        await RunAsync(0, "import", file);
+        Assert.Equal(Document, await RunAsync(0, "export"));
+        await File.AppendAllTextAsync(file, "x");
+        Assert.Contains("begins as UTF-16", await RunAsync(2, "import", file));
+        await File.WriteAllTextAsync(file, Document, Encoding.Latin1);
+        Assert.Contains("not UTF-8", await RunAsync(2, "import", file));
     }
 
     [Fact]

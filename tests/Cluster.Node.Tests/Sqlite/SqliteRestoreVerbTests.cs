@@ -53,6 +53,7 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData(1, "query URL PRAGMA[user_version]=1", "readonly database")]
     [InlineData(1, "query URL SELECT*FROM[missing]", "no such table")]
     [InlineData(1, "query URL ;", "no SQL statement")]
+    [InlineData(0, "query URL --comment\nVALUES(6*7)", "42")]
     [InlineData(1, "ltx -level 10 URL", "0 to 9")]
     [InlineData(1, "validate FOLDER", "no LTX files")]
     public async Task Queries_and_rejected_calls_explain_themselves_and_create_nothing(int exitCode, string call, string text)

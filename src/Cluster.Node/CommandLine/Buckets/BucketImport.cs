@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Buckets;
 using Cluster.Node.Configuration;
 using MongoDB.Bson;
@@ -44,6 +45,7 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
                 errors.WriteLine($"cluster: interrupted; document {_imported + 1} in line {first.Line} and later ones were not imported");
             }
 
+            if (e is DecoderFallbackException) throw new SettingsException("the text begins as UTF-16, but is damaged or cut off");
             throw;
         }
     }
@@ -55,12 +57,22 @@ internal sealed class BucketImport(BucketTarget target, TextWriter errors)
     {
         using var progress = new ProgressLine(errors);
         byte[] buffer = new byte[1 << 20];
-        for (int filled = 0, count = -1; count != 0;)
+        int filled = await input.ReadAtLeastAsync(buffer.AsMemory(0, 2), 2, throwOnEndOfStream: false, cancellation)
+            .AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+        var text = input;
+        if (buffer is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..])
+        {
+            // Windows PowerShell saves text this way. The stream is not disposed, because a failure may leave a read under way.
+            var utf16 = new UnicodeEncoding(bigEndian: buffer[0] == 0xFE, byteOrderMark: false, throwOnInvalidBytes: true);
+            (text, filled) = (Encoding.CreateTranscodingStream(input, utf16, Encoding.UTF8, leaveOpen: true), 0);
+        }
+
+        for (int count = -1; count != 0;)
         {
             if (filled >= DocumentTextMax) throw new SettingsException($"line {_reader.Line}: a document has more than 128 MiB of text");
             if (filled == buffer.Length) Array.Resize(ref buffer, 2 * filled);
             // A read of the standard input ignores its token.
-            var reading = input.ReadAsync(buffer.AsMemory(filled), cancellation).AsTask().WaitAsync(cancellation);
+            var reading = text.ReadAsync(buffer.AsMemory(filled), cancellation).AsTask().WaitAsync(cancellation);
             if (!input.CanSeek && _pending.Count > 0) await CommitIfSlowAsync(reading).ConfigureAwait(false);
             filled += count = await reading.ConfigureAwait(false);
             ReadOnlyMemory<byte> rest = buffer.AsMemory(0, filled);

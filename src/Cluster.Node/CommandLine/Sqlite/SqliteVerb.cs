@@ -65,6 +65,7 @@ internal static class SqliteVerb
             }
 
             string flag = words[i].Split('=')[0], name = flag.TrimStart('-'), value = words[i][flag.Length..];
+            if (flag.Any(char.IsWhiteSpace) && words[i].Contains('\n')) continue; // SQL that begins with a comment
             if (name is "h" or "help" or "?") return [.. words[..i], "--help"];
             var option = command.Options.FirstOrDefault(known => known.Aliases.Append(known.Name).Any(form => form.TrimStart('-') == name))
                 ?? throw new SettingsException(UsageError.OfOption(command, flag));

@@ -30,7 +30,10 @@ internal static class SqlRules
     public static string? Refusal(int action, string? first, string? second, bool isVacuum) => action switch
     {
         SQLITE_ATTACH or SQLITE_DETACH when !isVacuum || first != "" => "ATTACH and VACUUM INTO are not allowed: SQL reaches no other file",
-        SQLITE_PRAGMA when !AllowsPragma(first!, second) => $"PRAGMA {first} is not allowed{(second is null ? "" : " with this value")}",
+        SQLITE_PRAGMA when !AllowsPragma(first!, second) => $"PRAGMA {first} is not allowed{(second is null ? "" : " with this value")}: "
+            + (Is(first, "writable_schema")
+                ? "import a database that has virtual tables with .backup, not .dump (docs/sqlite/cluster.md)"
+                : "the node manages the file, its locks and its cache, so remove the statement"),
         SQLITE_FUNCTION when ForbiddenFunctions.Contains(second!) => $"the function {second} is not allowed",
         SQLITE_CREATE_VTABLE when !Modules.Contains(second!) => $"the module {second} is not allowed",
         not SQLITE_PRAGMA when Is(first, OwnTable) || Is(second, OwnTable) => $"the name {OwnTable} is reserved",

@@ -40,6 +40,8 @@ internal static unsafe partial class Kernel32
 
     public static bool TryLock(SafeFileHandle file, string path, bool shared)
     {
+        if (!OperatingSystem.IsWindows())
+            throw new PlatformNotSupportedException();
         var place = new NativeOverlapped { OffsetHigh = LockOffsetHigh };
         return LockFileEx(file, FailImmediately | (shared ? 0 : Exclusive), 0, 1, 0, &place) != 0
             || (Marshal.GetLastPInvokeError() == LockViolation ? false : throw FileErrors.Last("lock", path));

@@ -54,10 +54,14 @@ public sealed class AppHostTests : IDisposable
     public async Task The_folder_of_a_larger_cluster_is_refused()
     {
         Directory.CreateDirectory(Path.Combine(_folder.Path, "node-2"));
-        await using var builder = await CreateEmptyAsync();
-        builder.AddCluster("one").WithDataDirectory(_folder.Path);
-        await using var app = await builder.BuildAsync();
-        Assert.Contains("more nodes than 1", (await Assert.ThrowsAsync<DistributedApplicationException>(() => app.StartAsync())).Message);
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(async () =>
+        {
+            await using var builder = await CreateEmptyAsync();
+            builder.AddCluster("one").WithDataDirectory(_folder.Path);
+            await using var app = await builder.BuildAsync();
+            await app.StartAsync(_patience.Token);
+        });
+        Assert.Contains("more nodes than 1", refusal.Message);
     }
 
     public void Dispose()

@@ -15,6 +15,8 @@ internal static partial class ReplicaUrl
         return scheme switch
         {
             "file" when query.Length > 0 => throw Invalid("a file:// URL takes no parameters; write a question mark in a name as %3F"),
+            "file" when OperatingSystem.IsWindows() && path is ['/', _, ':', ..] && host is "" or "localhost" =>
+                new ReplicaOptions { Path = path[1..] },
             "file" => new ReplicaOptions { Path = host == "localhost" ? path : Uri.UnescapeDataString(host) + path },
             "s3" => Of(S3Url.Parse(host, query), path),
             _ => Of(url.ToLocation()),

@@ -41,6 +41,9 @@ internal sealed class ReplicatorRestore(
         {
             options.Logger.LogWarning("{Path}: a full copy may follow the restore: {Reason}", path, e.Message);
         }
+
+        // An upload before the restore has listed the replica without the files from here.
+        await uploader.Catalog.ForgetAsync().ConfigureAwait(false);
     }
 
     /// <summary>The file has no name yet, so no application can have changed it.</summary>

@@ -81,6 +81,22 @@ public class ReplicationCostTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task Compaction_continues_without_overlap_after_a_restore_that_began_with_an_upload()
+    {
+        var first = await StartAsync();
+        await WriteAsync(first, 2);
+        Database.Insert();
+        await first.SyncAsync(wait: false, CancellationToken.None);
+        await first.AbortAsync();
+        Database.Delete();
+        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await WriteAsync(second, 1);
+        await second.CompactAsync(1);
+        Assert.Empty(await second.ValidateAsync());
+        await AssertRestoresAsync();
+    }
+
+    [Fact]
     public async Task A_follower_drops_lost_transactions_whose_ids_were_reused_after_a_restore()
     {
         await using var store = ReplicaStore.Open(Replica);

@@ -48,6 +48,9 @@ internal sealed class WorkerPool : IDisposable
     /// <summary>For work that mostly waits, for a file, an object store or a commit. Such threads need no core of their own.</summary>
     public static WorkerPool Shared { get; } = new("blocking-work", Math.Max(256, 8 * Environment.ProcessorCount));
 
+    /// <summary>Of the threads that start on demand. 0 is the runtime's default.</summary>
+    public int StackBytes { get; init; }
+
     /// <summary>The calling thread is one of this pool.</summary>
     public bool IsCurrent => _current == this;
 
@@ -124,7 +127,7 @@ internal sealed class WorkerPool : IDisposable
     /// <summary>Returns false at the process's limit of threads.</summary>
     private bool TryStartThread()
     {
-        var thread = new Thread(Run) { IsBackground = true, Name = _name };
+        var thread = new Thread(Run, StackBytes) { IsBackground = true, Name = _name };
         try
         {
             thread.UnsafeStart();

@@ -14,6 +14,9 @@ internal sealed class SqlConnection : IDisposable
     private const int StepsPerCheck = 200;
     private const int MessageLengthMax = 1000;
 
+    /// <summary>A view that is stored must also be parsed by threads with an ordinary stack.</summary>
+    private const int ParserDepthLimit = 12, ParserDepthMax = 300;
+
     private static readonly string[] ResetSql =
         [$"REPLACE INTO temp.{SqlRules.OwnTable}(rowid) VALUES(0)", $"DELETE FROM temp.{SqlRules.OwnTable} WHERE 0"];
 
@@ -50,6 +53,7 @@ internal sealed class SqlConnection : IDisposable
             if (sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _) != SQLITE_OK)
                 throw new IOException("this SQLite library has no defensive mode");
             sqlite3_limit(_db, SQLITE_LIMIT_LENGTH, limits.ReplyBytes);
+            sqlite3_limit(_db, ParserDepthLimit, ParserDepthMax);
             EntityFunctions.Register(_db);
             sqlite3_set_authorizer(_db, (strdelegate_authorizer)Authorize, null);
             sqlite3_progress_handler(_db, StepsPerCheck, _ => _mustStop?.Invoke() == true ? 1 : 0, null);
@@ -69,6 +73,14 @@ internal sealed class SqlConnection : IDisposable
     {
         (_refusal, _pragma, _mustStop) = (null, null, mustStop);
         int code = sqlite3_prepare_v2(_db, text.Rest, out var handle, out var tail);
+        if (code == SQLITE_ERROR && _refusal is null)
+        {
+            // SQLite looks for a newer schema only after some errors. Each pooled connection would go on reporting the others.
+            handle.Dispose();
+            RefreshSchema();
+            code = sqlite3_prepare_v2(_db, text.Rest, out handle, out tail);
+        }
+
         _mustStop = null;
         if (code != SQLITE_OK)
         {

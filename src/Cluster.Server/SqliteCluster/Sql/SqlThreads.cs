@@ -6,7 +6,12 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>The threads that run SQL. Awaiting this value continues on one of them. A call that waits keeps none.</summary>
 internal readonly struct SqlThreads : INotifyCompletion
 {
-    private static readonly WorkerPool Pool = new("sql", Math.Max(64, 4 * Environment.ProcessorCount));
+    /// <summary>
+    /// SQLite follows chains of CTEs, views and triggers by unbounded recursion, and no overflow can be caught. Each level also takes
+    /// heap, so a stack is as large as the heap's default limit. Only the part that is used takes memory.
+    /// </summary>
+    private static readonly WorkerPool Pool =
+        new("sql", Math.Max(64, 4 * Environment.ProcessorCount)) { StackBytes = MemoryBudget.Scale(1024) << 20 };
 
     [ThreadStatic]
     private static Action? _next;

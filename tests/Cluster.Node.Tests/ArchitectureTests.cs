@@ -47,7 +47,7 @@ public class ArchitectureTests
         foreach (string file in Repository.Sources("src").Where(file => !IsInSeam(file)))
         {
             Refuse(file, @"""(libc|kernel32)\b|""/(proc|sys)/|\b(Libc|Unix|Kernel32|Linux[A-Z]\w+)\.[A-Z]|\bPosix(FileLayer|DataFile)\b"
-                + @"|new Epoll\b|RawSocketOption|GetMainProgramHandle|\bIsLinux\(");
+                + @"|new Epoll\b|RawSocketOption|GetMainProgramHandle|\bIsLinux\(|[fF]lushToDisk|\bFlush\(true");
             bool bindsOwnLibrary = Path.GetFileName(file) == "LuaNative.cs" || File.ReadAllText(file).Contains("sqlite3_");
             if (!bindsOwnLibrary) Refuse(file, @"\b(LibraryImport|DllImport|NativeLibrary)\b");
         }

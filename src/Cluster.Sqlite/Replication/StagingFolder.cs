@@ -138,7 +138,7 @@ internal sealed class StagingFolder : IDisposable
     public void Rebase(TxId txId, long millis, CapturePosition? wal = null)
     {
         lock (_saving) Save(new LocalPosition(txId, txId, millis, wal, wal is null ? 0 : Checksums.Digest));
-        RandomAccess.FlushToDisk(_file); // I3
+        Platform.Sync(_file, PositionPath(_folder)); // I3
         DeleteStaleFiles();
     }
 

@@ -1,7 +1,9 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Dispatch;
+using Cluster.Storage;
 using Cluster.Storage.Files;
+using Microsoft.Win32.SafeHandles;
 
 namespace Cluster;
 
@@ -66,6 +68,21 @@ internal static class Platform
 
     /// <summary>Whether it is a folder of this user, and no link. The portable form leaves the owner to the folder's permissions.</summary>
     public static bool IsOwnFolder(string folder) => IsPortable ? new DirectoryInfo(folder).LinkTarget is null : LinuxFolders.IsOwn(folder);
+
+    /// <summary>For code on .NET's own files, whose flush hides a failed sync on Unix.</summary>
+    /// <exception cref="IOException">The writes may not be on the disk.</exception>
+    public static void Sync(SafeFileHandle file, string path)
+    {
+        try
+        {
+            if (OperatingSystem.IsWindows()) RandomAccess.FlushToDisk(file);
+            else Unix.Sync(file, path);
+        }
+        catch (StorageFailedException error)
+        {
+            if (!FileErrors.IsUnsyncable(error)) throw new IOException(error.Message, error.Errno);
+        }
+    }
 
     /// <summary>A hint: the C library should keep little free memory.</summary>
     public static void KeepHeapSmall()

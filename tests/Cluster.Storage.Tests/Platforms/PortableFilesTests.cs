@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Platforms;
@@ -64,6 +65,18 @@ public sealed class PortableFilesTests : IDisposable
         Assert.True(Platform.Files.TryLock(second, "a", shared: true));
         Assert.False(_files.TryLock(first, "a"));
         Assert.True(_files.TryLock(first, "a", shared: true));
+    }
+
+    [Fact]
+    public void A_disk_that_is_too_full_for_a_rename_still_deletes()
+    {
+        var disk = new SimulatedFileLayer();
+        var files = new ReopeningFileLayer(disk);
+        files.Open("/reserve", FileOpening.Create).Dispose();
+        disk.Fault = call => call.Name == "rename" ? new StorageFailedException(StorageFailure.NoSpace, call.Name, call.Path) : null;
+        Assert.Throws<StorageFailedException>(() => files.Rename("/reserve", "/other"));
+        files.Delete("/reserve");
+        Assert.Empty(disk.ListFiles("/"));
     }
 
     [Fact]

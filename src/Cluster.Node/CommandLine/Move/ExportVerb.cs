@@ -50,7 +50,8 @@ internal static class ExportVerb
             if (File.Exists(path) && !OperatingSystem.IsWindows()) File.SetUnixFileMode(part, File.GetUnixFileMode(path));
             var export = new FileSink(new RdbWriter(file, version ?? DumpFormat.Redis70), map, version);
             export.Write(cluster);
-            file.Flush(flushToDisk: true);
+            file.Flush();
+            Platform.Sync(file.SafeFileHandle, file.Name);
             long bytes = file.Length;
             if (OperatingSystem.IsWindows()) file.Dispose();
             File.Move(file.Name, path, overwrite: true);

@@ -64,7 +64,8 @@ internal sealed class AclFile(string path, AccessControl access)
                 using (var file = new FileStream(temporary, options))
                 {
                     file.Write(Encoding.Latin1.GetBytes(text));
-                    file.Flush(flushToDisk: true);
+                    file.Flush();
+                    Platform.Sync(file.SafeFileHandle, temporary);
                 }
 
                 File.Move(temporary, path, overwrite: true);

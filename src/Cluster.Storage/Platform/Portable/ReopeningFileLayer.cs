@@ -10,6 +10,7 @@ namespace Cluster.Storage.Files;
 /// I1 The disk has no handle at or below a path that changes. Each file opens again at its new place when it is next used.
 /// I2 A file stays readable until it is disposed. So a deleted or replaced one is set aside under a temporary name.
 /// I3 Every change of a name ends in a rename or a sync of the file. A crash leaves nothing else but temporary names.
+///   Only a deletion on a full disk may go without the rename.
 /// </summary>
 internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
 {
@@ -161,6 +162,12 @@ internal class ReopeningFileLayer(IFileLayer disk) : IFileLayer
             catch (StorageFailedException error) when (error.Failure == StorageFailure.Missing)
             {
                 // Another process was first.
+                return;
+            }
+            catch (StorageFailedException error) when (error.Failure == StorageFailure.NoSpace && OpenWithin(path).Length == 0)
+            {
+                // A full disk may have no room for the longer name, and only deleting makes some.
+                delete(path);
                 return;
             }
 

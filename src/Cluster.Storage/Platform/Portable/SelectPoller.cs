@@ -64,9 +64,9 @@ internal sealed class SelectPoller : IPoller
         {
             Socket.Select(_reads, _writes, _errors, waits ? -1 : 0);
         }
-        catch (ObjectDisposedException)
+        catch (Exception e) when (e is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.Interrupted })
         {
-            // A socket was closed before its removal. The next poll leaves it out.
+            // A socket was closed before its removal, and the next poll leaves it out. Or a signal has ended macOS's select.
             Clear();
         }
 

@@ -11,7 +11,9 @@ using Cluster.Node.Tests;
 using Cluster.Node.Tests.Processes;
 using Cluster.Persistence;
 using Cluster.Scenarios.Harness;
+using Cluster.Sqlite;
 using Cluster.Sqlite.Client;
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Tests.Archive;
 using Xunit;
 using Xunit.Abstractions;
@@ -31,6 +33,40 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
 
     [Fact]
     public async Task Every_store_of_an_application_counts_its_runs() => Assert.InRange(await RunApplicationAsync(), 1, 2);
+
+    [Fact]
+    public void An_archive_folder_with_a_trailing_separator_is_created()
+    {
+        string folder = Path.Combine(Directory.CreateDirectory(Root).FullName, "new") + Path.DirectorySeparatorChar;
+        FolderObjectStore.Open(folder);
+        Assert.True(Directory.Exists(folder));
+    }
+
+    [Fact]
+    public void A_file_URL_names_its_folder()
+    {
+        Assert.Equal(Root, Path.GetFullPath(ReplicaOptions.Parse(new Uri(Root).AbsoluteUri).Path));
+        string folder = Path.Combine(Root, "C# app");
+        Assert.Equal(folder, StoreAddress.Parse("file://" + (OperatingSystem.IsLinux() ? folder.Replace("#", "%23") : folder)).Folder);
+    }
+
+    [Theory]
+    [InlineData("APP.db", "other", "listed twice")]
+    [InlineData("other.db", "BACKUP", "the same replica")]
+    [InlineData("NUL", "other", "reserves the name")]
+    public async Task Only_Windows_refuses_devices_and_paths_that_differ_in_case(string database, string replica, string refusal)
+    {
+        string config = Path.Combine(Directory.CreateDirectory(Root).FullName, "litestream.yml");
+        File.WriteAllLines(config, ["dbs:", Entry("app.db", "backup"), Entry(database, replica), Entry("last.db", "backup")]);
+        using var tool = NodeProcess.Start("sqlite", "replicate", "-once", "-config", config);
+        Assert.Equal(1, await tool.ExitCodeAsync());
+
+        // Every system refuses the last entry, if it gets that far.
+        Assert.Contains(OperatingSystem.IsWindows() ? refusal : "the same replica", tool.Errors);
+        Assert.Contains(OperatingSystem.IsWindows() ? database : "last.db", tool.Errors);
+
+        string Entry(string path, string folder) => $"- {{ path: '{Root}/{path}', replica: {{ path: '{Root}/{folder}' }} }}";
+    }
 
     [Fact, Trait("Tier", "2")]
     public async Task Three_local_nodes_keep_keys_and_rows_when_the_writer_is_killed()

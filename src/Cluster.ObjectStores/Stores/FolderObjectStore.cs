@@ -45,7 +45,7 @@ public sealed class FolderObjectStore : IObjectStore
     /// <summary>Creates the folder if its parent exists. Blocks; throws <see cref="ObjectStoreException"/>.</summary>
     public static FolderObjectStore Open(string root)
     {
-        root = Path.GetFullPath(root);
+        root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         var files = Platform.Files;
         return Guard("open", root, () =>
         {
@@ -85,7 +85,7 @@ public sealed class FolderObjectStore : IObjectStore
     /// </summary>
     public static FolderObjectStore OpenForReading(string root)
     {
-        root = Path.GetFullPath(root);
+        root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         return Guard("open", root, () => Platform.Files.FolderExists(root)
             ? new FolderObjectStore(root, StoreProtections.All, onlyReads: true)
             : throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root, "there is no such folder; is it mounted?"));

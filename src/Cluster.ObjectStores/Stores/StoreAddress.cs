@@ -36,7 +36,10 @@ public sealed record StoreAddress
             return new StoreAddress(text.Split('?')[0]) { Location = url.ToLocation() };
         if (url.Scheme == "s3" && S3Url.IsArn(url.Host))
             return InBucket(text, url.Host, url.Path, url.Query);
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri))
+
+        // A # is part of the name, as in "C# projects". On Linux, existing archives are in the folder that ends before it.
+        var escaped = url.Scheme == "file" && !Platform.HasLinuxForm ? text.Replace("#", "%23", StringComparison.Ordinal) : text;
+        if (!Uri.TryCreate(escaped, UriKind.Absolute, out var uri))
             throw StoreUrl.Invalid("not a valid address");
         return url.Scheme == "s3" ? ParseBucket(text, uri) : new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) };
     }

@@ -7,6 +7,7 @@ using Cluster.Node.Configuration.Hocon;
 using Cluster.Node.Resp;
 using Cluster.Node.SqliteCluster;
 using Cluster.Storage;
+using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
 
@@ -192,6 +193,7 @@ public static class SettingsLoader
     {
         string folder = reader.Text("cluster.data-dir");
         if (folder.Length == 0) throw reader.Wrong("cluster.data-dir", "a folder");
+        if (FileNames.ProblemOfPath(folder) is { } problem) throw new SettingsException($"cluster.data-dir: {problem}");
         return Path.GetFullPath(folder);
     }
 

@@ -3,6 +3,7 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Http;
 using Cluster.Node.PageLogs;
 using Cluster.Node.Resp;
+using Cluster.Storage.Files;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -98,6 +99,7 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
     public async Task CreateAsync()
     {
         var log = Log();
+        if (FileNames.Problem(_name) is { } problem) throw new BadHttpRequestException(problem);
         bool created = false;
         if (await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false) is null)
         {

@@ -2,6 +2,7 @@ using System.IO.Enumeration;
 using System.Text.RegularExpressions;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
+using Cluster.Storage.Files;
 
 namespace Cluster.Node.CommandLine.Sqlite;
 
@@ -62,8 +63,8 @@ internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, 
         .Select(relative => Path.GetFullPath(Path.Join(Root.Path, relative))).Where(Covers).Select(DatabaseAt);
 
     public bool Covers(string path) => Matches(Path.GetFileName(path))
-        && (Recursive ? path.StartsWith(Path.GetFullPath(Root.Path + '/'), StringComparison.Ordinal)
-            : Path.GetDirectoryName(path) == Root.Path);
+        && (Recursive ? path.StartsWith(Path.GetFullPath(Root.Path + '/'), FileNames.Comparison)
+            : FileNames.Comparer.Equals(Path.GetDirectoryName(path), Root.Path));
 
     public DatabaseConfig DatabaseAt(string path)
     {

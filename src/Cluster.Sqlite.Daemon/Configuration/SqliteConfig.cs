@@ -1,6 +1,7 @@
 using System.Net;
 using Cluster.Node.Configuration;
 using Cluster.Sqlite;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.CommandLine.Sqlite;
@@ -47,14 +48,16 @@ internal sealed record SqliteConfig
     {
         if (path.Split("://", 2) is ["sqlite" or "sqlite3", var rest]) path = rest;
         if (path.Length == 0 || path.Contains('\0')) throw new SettingsException($"expected a path, got '{path}'");
-        if (path is "~" or ['~', '/', ..]) path = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + path[1..];
+        if (FileNames.ProblemOfPath(path) is { } problem) throw new SettingsException(problem);
+        if (path.Replace(Path.DirectorySeparatorChar, '/') is "~" or ['~', '/', ..])
+            path = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + path[1..];
         return Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
     }
 
     /// <summary>The listed databases and those that are in the folders now.</summary>
     public IEnumerable<DatabaseConfig> Discover() => Databases
         .Concat(Folders.SelectMany(folder => folder.Candidates().Where(FolderConfig.IsDatabase).Select(folder.DatabaseAt)))
-        .DistinctBy(database => database.Path);
+        .DistinctBy(database => database.Path, FileNames.Comparer);
 
     /// <summary>
     /// Adds the databases that a folder will restore.
@@ -65,7 +68,7 @@ internal sealed record SqliteConfig
         List<DatabaseConfig> candidates = [.. Discover()], found = [];
         foreach (var folder in Folders.Where(folder => folder.Root.Options.RestoreIfMissing))
             candidates.AddRange(await folder.FindReplicatedAsync(cancellation).ConfigureAwait(false));
-        foreach (var database in candidates.DistinctBy(database => database.Path))
+        foreach (var database in candidates.DistinctBy(database => database.Path, FileNames.Comparer))
         {
             if (database.FindSharing(found) is { } sharing) throw new SettingsException(sharing);
             found.Add(database);
@@ -80,7 +83,7 @@ internal sealed record SqliteConfig
     public DatabaseConfig Find(string path)
     {
         path = ExpandPath(path);
-        return Databases.FirstOrDefault(database => database.Path == path)
+        return Databases.FirstOrDefault(database => FileNames.Comparer.Equals(database.Path, path))
             ?? Folders.FirstOrDefault(folder => folder.Covers(path))?.DatabaseAt(path)
             ?? throw new SettingsException($"database not found in config: {path}");
     }

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Sqlite;
+using Cluster.Storage.Files;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 using static Cluster.Sqlite.SqliteReplicatorOptions;
@@ -35,7 +36,8 @@ internal static partial class SqliteConfigReader
         {
             var database = ReadDatabase(entry, options, replica);
             if (ReadFolder(entry, database) is { } folder) folders.Add(folder);
-            else if (databases.Exists(other => other.Path == database.Path)) throw entry.Error("path", $"{database.Path} is listed twice");
+            else if (databases.Exists(other => FileNames.Comparer.Equals(other.Path, database.Path)))
+                throw entry.Error("path", $"{database.Path} is listed twice");
             else databases.Add(database);
         }
 

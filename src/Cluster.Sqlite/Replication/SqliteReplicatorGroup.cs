@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Sqlite;
@@ -9,7 +10,7 @@ namespace Cluster.Sqlite;
 /// </summary>
 public sealed class SqliteReplicatorGroup : IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<string, ReplicatedSqliteDatabase> _databases = [];
+    private readonly ConcurrentDictionary<string, ReplicatedSqliteDatabase> _databases = new(FileNames.Comparer);
     private readonly SemaphoreSlim _maintenanceSlots = new(4);
     private readonly Lock _adding = new();
     private bool _isStopped;

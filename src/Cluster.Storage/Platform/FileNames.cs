@@ -5,11 +5,21 @@ namespace Cluster.Storage.Files;
 /// <summary>Users' names as file names. Windows reserves some, and it and macOS ignore case.</summary>
 internal static partial class FileNames
 {
+    /// <summary>For full paths. On macOS it depends on the volume whether case counts.</summary>
+    public static StringComparison Comparison =>
+        OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+
+    public static StringComparer Comparer => StringComparer.FromComparison(Comparison);
+
     /// <summary>Null, or why this system cannot take it as the name of a file or folder.</summary>
     public static string? Problem(string name) => OperatingSystem.IsWindows() ? ProblemOnWindows(name) : null;
 
+    /// <summary>The same for the last name of a path as it was typed.</summary>
+    public static string? ProblemOfPath(string path) => Problem(Path.GetFileName(Path.TrimEndingDirectorySeparator(path)));
+
     public static string? ProblemOnWindows(string name) =>
         Device().IsMatch(name) ? $"Windows reserves the name '{name}' for a device"
+        : name.Contains('"') ? $"the name '{name}' has a quote; on a command line, leave out the backslash before a closing quote"
         : Forbidden().IsMatch(name) ? $"a name on Windows has no control character and none of <>:\"|?*, unlike '{name}'"
         : null;
 

@@ -68,7 +68,8 @@ internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, Mongo
         {
             var all = mongo.Find(new() { ["filter"] = filter, ["sort"] = order }).Value!.AsBsonArray;
             var (a, b) = buckets[0].Find(query with { Offset = 0, Limit = null }).Zip(all).First(pair => pair.First[0] != pair.Second[0]);
-            return order.Names.Max(path => MongoDifferences.OfSort(path, a, b)) ?? Unexplained(a, b);
+            return order.Names.Max(path => MongoDifferences.OfSort(path, a, b))
+                ?? MongoDifferences.OfSortKey(order.Names, a) ?? MongoDifferences.OfSortKey(order.Names, b) ?? Unexplained(a, b);
         });
     }
 
@@ -93,6 +94,7 @@ internal sealed class MongoComparison(MongoServer mongo, Bucket[] buckets, Mongo
         {
             mongo.Load(documents);
             if (theirState.Value is BsonArray and [.., var last] && last[0].IsObjectId) return "in the table: impossible upsert filter";
+            if (inserts && MongoDifferences.OfUpsert(filter) is { } row) return $"in the table: {row}";
             if (ours.Error is null && theirs.Error is null) (ours, theirs) = (ourState, theirState);
         }
 

@@ -33,6 +33,21 @@ internal static class MongoDifferences
             : OfOrder(first, second) ?? OfPath(path, a, seesNull: true) ?? OfPath(path, b, seesNull: true);
     }
 
+    /// <summary>For one of two such documents, whose key MongoDB builds element by element.</summary>
+    public static string? OfSortKey(IEnumerable<string> paths, BsonValue document)
+    {
+        var crossed = (from names in paths.Select(path => path.Split('.'))
+                       from depth in Enumerable.Range(1, names.Length - 1)
+                       from array in At(document, names[..depth]).OfType<BsonArray>()
+                       where array.Count > 1 && !char.IsDigit(names[depth][0])
+                       select array).ToList();
+        return crossed.Exists(array => !array.All(item => item.IsBsonDocument)) ? "sort through a mixed array"
+            : crossed.Distinct(ReferenceEqualityComparer.Instance).Count() < crossed.Count ? "sort by two fields of one array" : null;
+    }
+
+    public static string? OfUpsert(BsonDocument filter) =>
+        Parts(filter.GetValue("$or", BsonNull.Value)).Contains(new BsonDocument("$in", new BsonArray())) ? "impossible branch" : null;
+
     /// <summary>For the two results of updating one document.</summary>
     public static string? OfUpdate(BsonDocument update, BsonValue ours, BsonValue theirs, bool isNew)
     {

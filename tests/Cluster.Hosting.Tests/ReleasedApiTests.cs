@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Node.Tests;
+using Cluster.Storage.Archive.Stores;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -12,7 +13,10 @@ namespace Cluster.Hosting.Tests;
 public sealed class ReleasedApiTests
 {
     private static readonly string[] ForUsers =
-        ["Cluster.Hosting", "Cluster.Sqlite", "Cluster.Buckets", "Cluster.Persistence", "Cluster.Journal", "Cluster.Journal.Embedded"];
+    [
+        "Cluster.Hosting", "Cluster.Sqlite", "Cluster.Sqlite.Client", "Cluster.Buckets", "Cluster.Persistence", "Cluster.Journal",
+        "Cluster.Journal.Embedded",
+    ];
 
     private static readonly string Folder = Path.Combine(Repository.Root, "tests", "fixtures", "api");
 
@@ -53,7 +57,8 @@ public sealed class ReleasedApiTests
     public void Packages_for_users_have_XML_docs() =>
         None(ForUsers.Where(name => !File.Exists(Path.Combine(AppContext.BaseDirectory, name + ".xml"))));
 
-    private static HashSet<Type> OfUsers() => ApiListing.Reach(Types.Where(type => ForUsers.Contains(type.Assembly.GetName().Name)));
+    private static HashSet<Type> OfUsers() =>
+        ApiListing.Reach(Types.Where(type => ForUsers.Contains(type.Assembly.GetName().Name) || type == typeof(StoreSchemes)));
 
     private static string TypeOf(string line) => line.Split(':')[0];
 

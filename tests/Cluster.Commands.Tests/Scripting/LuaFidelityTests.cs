@@ -8,7 +8,7 @@ public sealed class LuaFidelityTests
     {
         using var reader = new StreamReader(typeof(LuaFidelityTests).Assembly.GetManifestResourceStream("redis-replies.txt")!);
         var cases = new TheoryData<string, string>();
-        foreach (string[] pair in reader.ReadToEnd().Split('\n').Where(line => line is not ("" or ['#', ..])).Chunk(2))
+        foreach (string[] pair in reader.ReadToEnd().Split('\r', '\n').Where(line => line is not ("" or ['#', ..])).Chunk(2))
             cases.Add(pair[0], pair[1]);
         return cases;
     }

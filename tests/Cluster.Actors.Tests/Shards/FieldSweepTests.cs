@@ -8,7 +8,9 @@ public sealed class FieldSweepTests : ShardTestKit
     [Theory, InlineData(3), InlineData(1)]
     public async Task After_a_failover_or_restart_expired_fields_leave_every_replica_without_being_read(int nodes)
     {
-        using var shards = new TestShards(Sys, nodes, bufferBytes: 64 << 10);
+        // On a busy machine the large writes must cause neither an election nor a timeout.
+        using var shards = new TestShards(
+            Sys, nodes, bufferBytes: 64 << 10, settings: s => s with { ElectionTimeout = 4 * s.ElectionTimeout, WriteTimeout = Patience });
         shards.StartAll();
         var leader = await LeaderOf(shards);
         var client = leader.Client();

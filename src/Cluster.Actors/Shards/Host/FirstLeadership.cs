@@ -40,6 +40,8 @@ public static class FirstLeadership
 
     private static void Prepare(MethodBase method)
     {
+        // Preparing an import loads its library, which another system lacks.
+        if (method.Attributes.HasFlag(MethodAttributes.PinvokeImpl)) return;
         if (!method.IsAbstract && !method.ContainsGenericParameters) RuntimeHelpers.PrepareMethod(method.MethodHandle);
     }
 }

@@ -49,11 +49,12 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
         }, stop);
     }
 
+    /// <summary>Not only the writer does so. It may die before the next leader has heard of any database.</summary>
     private async Task TellNewNodesAsync()
     {
-        if (databases.All.FirstOrDefault(database => database.Id.Length > 0 && database.Writer is not null) is not { } written) return;
+        if (databases.All.FirstOrDefault(database => database.Id.Length > 0) is not { } created) return;
         foreach (var node in resp.Topology.Current.Nodes.Where(node => !_told.Contains(node.Id)))
-            if (await TellAsync(peers, node, written.Name).ConfigureAwait(false)) _told.Add(node.Id);
+            if (await TellAsync(peers, node, created.Name).ConfigureAwait(false)) _told.Add(node.Id);
     }
 
     private async Task RepeatAsync(Func<Task> step, CancellationToken stop)

@@ -275,9 +275,18 @@ internal sealed partial class RespConnection(RespServices services, ClientSessio
         round.SampleWrites(services);
         // Invalidations know a client that caches keys by its own session.
         bool isAlone = _tail == Volatile.Read(ref _head) && _tail >= _combinesFrom && _received.Length == 0 && session.HasNeverTracked;
+        bool isNext = AreRoundsAnswered();
         Volatile.Write(ref _tail, _tail + 1);
-        _waitsForAnswers |= round.Submit(_commands.Backend?.Router, services.Metrics, _chain, isAlone);
+        _waitsForAnswers |= round.Submit(_commands.Backend?.Router, services.Metrics, _chain, isAlone, isNext);
         return true;
+    }
+
+    /// <summary>A batch that ends a chain says so before its round is complete.</summary>
+    private bool AreRoundsAnswered()
+    {
+        for (long at = Volatile.Read(ref _head); at < _tail; at++)
+            if (!_ring[at % RoundsMax]!.IsComplete) return false;
+        return !_lane.HasChainEnded;
     }
 
     /// <summary>For an empty ring. A client that waits for each reply thus has one round, which stays in the processor's cache.</summary>

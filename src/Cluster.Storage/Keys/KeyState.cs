@@ -80,15 +80,13 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
 
-    /// <summary>Null unless there is a cache and the value is a head or a page.</summary>
-    public CollectionCache? CacheFor(in KeyHash hash, ValueLocation location) => hash.IsPage || location.Tag != 0 ? Cache : null;
-
-    /// <summary>Follows the put in the overlay.</summary>
+    /// <summary>Follows the put in the overlay. Most strings are not read soon after their write, so only a read copies them.</summary>
     public void CachePut(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (hash.IsPage)
             _cachedPageChanges++;
-        CacheFor(hash, location)?.Put(NumberInCache, hash, location, key, value, CacheGeneration);
+        if (hash.IsPage || location.Tag != 0)
+            Cache?.Put(NumberInCache, hash, location, key, value, CacheGeneration);
     }
 
     /// <summary>Follows the delete in the overlay.</summary>
@@ -104,7 +102,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     public void Move(in KeyHash hash, MergeSources sources, ValueLocation to)
     {
         if (Directory.Move(hash, sources, to, out var from))
-            CacheFor(hash, to)?.Move(NumberInCache, hash, from, to);
+            Cache?.Move(NumberInCache, hash, from, to);
     }
 
     public KeyLookup Find(in KeyHash hash)

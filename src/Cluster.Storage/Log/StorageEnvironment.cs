@@ -27,7 +27,7 @@ public sealed record StorageEnvironment
     /// <summary>Null: damage is found only where something is read.</summary>
     internal Scrub? Scrub { get; init; }
 
-    /// <summary>Null: heads and pages are read like any other value.</summary>
+    /// <summary>Null: every value is read from the log's buffer or its file.</summary>
     public CollectionCache? Cache { get; init; }
 
     /// <summary>Whether recovery may use a second thread for reading and hashing. The result is the same either way.</summary>

@@ -24,6 +24,9 @@ internal sealed class MemoryBudget(MemoryPlan plan)
 
     public long LeasedBytes => Volatile.Read(ref _leasedBytes);
 
+    /// <summary>What the cache of values has taken.</summary>
+    public static long CacheBytes => Storage.Keys.CollectionCache.OfProcess.Bytes;
+
     public long UsedBytes => Resident?.Bytes ?? KeyBytes + ClientBytes + LeasedBytes;
 
     /// <summary>What new keys may still take. Zero or less: none are accepted.</summary>

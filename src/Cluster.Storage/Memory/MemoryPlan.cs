@@ -41,6 +41,15 @@ internal sealed record MemoryPlan(long Bytes, long HeapBytes)
     /// <summary>The largest command or record. A node that is full of keys can still read, merge and recover it.</summary>
     public long CommandBytesMax => WorkBytesMin / 4;
 
+    /// <summary>What the cache of values may grow to. By default that is a quarter of the memory.</summary>
+    public long CacheBytesMax { get; init; } = Math.Min(Math.Max(Bytes, BytesMin) / 4, Storage.Keys.CollectionCache.CapacityMax);
+
+    /// <summary>The cache may always take this much, which is planned for. It borrows the rest from keys and work.</summary>
+    public long CacheBytesMin => Math.Min(CacheBytesMax, (long)(Share * (256 << 20)));
+
+    /// <summary>The limit of the cache while all else takes that much. It gives way well before memory is short.</summary>
+    public long CacheBytesBeside(long otherBytes) => Math.Clamp(Bytes / 5 * 3 - otherBytes, CacheBytesMin, CacheBytesMax);
+
     /// <summary>Work may use what the keys do not need yet.</summary>
     public long WorkBytesBeside(long keyBytes) => Math.Min(PoolBytes - keyBytes, HeapBytes / 8 * 5);
 }

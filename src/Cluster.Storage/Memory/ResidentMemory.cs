@@ -1,4 +1,5 @@
 using Cluster.Actors.Wire;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 
 namespace Cluster;
@@ -74,8 +75,9 @@ internal sealed class ResidentMemory
         double With(long more) => Math.Max((resident + more) / _plan.Bytes, (heap + more) / _plan.HeapBytes);
     }
 
-    private static void Release()
+    private void Release()
     {
+        CollectionCache.OfProcess.LimitTo(_plan.CacheBytesMin);
         LargeArrays.Trim(TimeSpan.Zero);
         LargeBlocks.Trim(TimeSpan.Zero);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);

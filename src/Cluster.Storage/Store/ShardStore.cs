@@ -42,6 +42,7 @@ public sealed partial class ShardStore : IDisposable
         Log = log;
         _state = state;
         Databases = new DatabaseTable(state);
+        Settled = new SettledKeys(state);
         _keyCharge = new KeyCharge(options.Memory);
         ChargeFiles();
         _files = new ValueFiles(log, state.DataFiles);
@@ -126,6 +127,8 @@ public sealed partial class ShardStore : IDisposable
     internal DataMeter Meter { get; }
 
     internal DatabaseTable Databases { get; }
+
+    internal SettledKeys Settled { get; }
 
     public LogRecoveryResult Recovery => Log.Recovery;
 

@@ -29,6 +29,12 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
     /// <summary>With one, writes are repeated by the shards themselves.</summary>
     public ConnectionSession? Session { get; set; }
 
+    /// <summary>As a connection does that has nothing else in flight.</summary>
+    public bool ReadsDirectly { get; init; }
+
+    /// <summary>The batches that never reached the shard's actor.</summary>
+    public int AnsweredDirectly { get; private set; }
+
     public Task<string[]> Submit(int shard, Action<CommandBatch> fill)
     {
         var batch = CommandBatch.Rent();
@@ -46,9 +52,17 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         }
 
         // Only a call on an event loop can be combined.
-        if (router.Combiners.TrySubmit(shard, batch) || router.QueueOf(shard).Submit(batch)) return done.Task.WaitAsync(Patience);
+        if (router.Combiners.TrySubmit(shard, batch) || Submit(router.QueueOf(shard), batch)) return done.Task.WaitAsync(Patience);
         batch.Release();
         return Task.FromResult<string[]>(["TRYAGAIN the shard takes no commands"]);
+    }
+
+    private bool Submit(ShardQueue queue, CommandBatch batch)
+    {
+        if (!ReadsDirectly) return queue.Submit(batch);
+        bool isTaken = queue.ReadOrSubmit(batch, out bool isAnswered);
+        AnsweredDirectly += isAnswered ? 1 : 0;
+        return isTaken;
     }
 
     public async Task<string> One(int shard, Action<CommandBatch> fill) => (await Submit(shard, fill))[0];

@@ -114,6 +114,9 @@ internal sealed class BugInjector(SimulationOptions options)
             case SeamBug.FailedConditionNotHeld:
                 ReplyToFailedConditions(replica);
                 break;
+            case SeamBug.DirectReadUnconfirmed when replica.Shard.Id != ShardId.Meta && core.IsLeading:
+                replica.Process.Router.QueueOf(replica.Shard.Id).Reader?.ConfirmedUntil = long.MaxValue;
+                break;
             case SeamBug.SlotFloorNotReplicated when !core.IsLeading:
                 PrivateState.FloorOf(store.ReplicationSlots) = long.MaxValue;
                 break;

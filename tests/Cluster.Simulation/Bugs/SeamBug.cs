@@ -109,4 +109,7 @@ internal enum SeamBug : byte
 
     /// <summary>Reads: a block is used although its checksum does not match.</summary>
     ChecksumSkipped,
+
+    /// <summary>Reads: a connection returns what it has read on a leader, without a lease or a round trip.</summary>
+    DirectReadUnconfirmed,
 }

@@ -28,6 +28,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
     private int _forwards;
     private bool _isCombined;
+    private bool _isSubmitting;
 
     public bool IsComplete { get; private set; }
 
@@ -52,7 +53,13 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     {
         if (!connection.Process.MayRun(this) || (_isCombined = Combiner?.TryAdd(batch) == true))
             return;
-        if (connection.Process.Router.QueueOf(shard).Submit(batch))
+        var queue = connection.Process.Router.QueueOf(shard);
+        _isSubmitting = true;
+        bool isTaken = connection.Pipeline.Peek() == this ? queue.ReadOrSubmit(batch, out _) : queue.Submit(batch);
+        _isSubmitting = false;
+        if (isTaken && !IsComplete && batch.Progress.ReadBy is not null)
+            world.Coverage.DirectReadsUnconfirmed++;
+        if (isTaken)
             return;
         batch.RefuseUnanswered("TRYAGAIN the shard's queue is full"u8);
         batch.Complete();
@@ -69,7 +76,9 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
                 world.Fail($"{replica}: completes a batch without a reply to command {i}");
         }
 
-        if (batch.Progress.Order > 0 && replica.Current is not ShardInbound { Message: ForwardReply })
+        bool isDirect = _isSubmitting && !batch.ReadOnly && !batch.IsRefused(0);
+        world.Coverage.DirectReads += isDirect ? 1 : 0;
+        if (isDirect || (batch.Progress.Order > 0 && replica.Current is not ShardInbound { Message: ForwardReply }))
             replica.Checker.Replies(batch);
         // Only a part that was submitted by itself has a stamp.
         world.Coverage.CombinedWrites += _isCombined && !batch.HasStamp ? 1 : 0;

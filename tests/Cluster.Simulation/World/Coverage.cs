@@ -15,6 +15,7 @@ internal sealed class Coverage
     // Clients.
     public long FieldsExpired, FieldsHidden;
     public long FalseHints;
+    public long DirectReads, DirectReadsUnconfirmed;
     public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads;
     public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
     public long SessionRetries, SessionRepeats, SessionGaps, WatchesInherited;

@@ -101,10 +101,84 @@ public class CollectionCacheTests
     }
 
     [Fact]
+    public void Growing_loses_no_copy_and_stops_at_the_limit()
+    {
+        var (cache, hasher, value) = (new CollectionCache(16 << 10, 1 << 20), new SipKeyHasher(7, 8), new byte[500]);
+        var keys = Enumerable.Range(0, 4000).Select(BitConverter.GetBytes).ToArray();
+        bool IsCached(byte[] key) => cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        void Read(byte[][] some)
+        {
+            foreach (var key in some.Where(key => !IsCached(key)))
+                cache.Put(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
+        }
+
+        Read(keys[..500]);
+        Assert.All(keys[..500], key => Assert.True(IsCached(key)));
+        Read(keys);
+        Assert.Equal(1 << 20, cache.Capacity);
+        cache.LimitTo(100 << 10);
+        Read(keys);
+        Assert.Equal(96 << 10, cache.Capacity);
+        Assert.InRange(cache.Bytes, 90 << 10, 96 << 10);
+    }
+
+    [Fact]
+    public void No_outdated_page_returns_while_another_thread_shrinks_the_cache_and_misses_grow_it()
+    {
+        var (cache, hasher, isDone) = (new CollectionCache(8 << 10, 128 << 10), new SipKeyHasher(7, 8), false);
+        Parallel.Invoke(Resize, () => Use(store: 1), () => Use(store: 2));
+
+        void Resize()
+        {
+            for (var random = new Random(0); !Volatile.Read(ref isDone); Thread.Yield())
+                cache.LimitTo(random.Next(2) == 0 ? 128 << 10 : random.Next(128 << 10));
+        }
+
+        void Use(uint store)
+        {
+            var (random, newest, found, hits) = (new Random((int)store), new byte[200], new ArrayBufferWriter<byte>(), 0);
+            try
+            {
+                for (var step = 0; step < 200_000; step++, found.Clear())
+                {
+                    var number = random.Next(newest.Length);
+                    var (key, value) = (BitConverter.GetBytes(number), new byte[200]);
+                    if (cache.TryReadNewest(store, hasher.Hash(key), key, generation: 1, found) && ++hits > 0)
+                        Assert.Equal(newest[number], found.WrittenSpan[^1]);
+                    cache.TryRead(store, hasher.Hash(key), LocationOf(1, key, value), key, value);
+                    value[^1] = ++newest[number];
+                    cache.Put(store, hasher.Hash(key), LocationOf(1, key, value), key, value, generation: 1);
+                }
+
+                Assert.True(hits > 100, $"only {hits} hits");
+            }
+            finally
+            {
+                Volatile.Write(ref isDone, true);
+            }
+        }
+    }
+
+    [Fact]
+    public void A_string_that_a_worker_has_read_is_read_again_without_its_file()
+    {
+        using var harness = new StoreHarness(1);
+        harness.Append(new ModelOperation("key", Bytes("one")));
+        harness.Flush();
+        harness.CrashAndReopen();
+        var (store, value) = (harness.Store, new byte[3]);
+        var (hash, location) = (store.HashOf("key"u8), store.Find("key"u8).Location);
+        store.ReadWholeFromDisk(location, "key"u8, value);
+        harness.Files.Halt();
+        Assert.Equal(ValueReadOutcome.Copied, store.ReadWholeFromMemory(hash, location, "key"u8, value = new byte[3]));
+        Assert.Equal("one"u8, value);
+    }
+
+    [Fact]
     public void The_index_loses_less_than_a_hundredth_of_the_buckets_that_fill_a_ring()
     {
         var (cache, hasher, value) = (new CollectionCache(CacheRing.BytesMax, CacheRing.BytesMax), new SipKeyHasher(7, 8), new byte[280]);
-        var keys = Enumerable.Range(0, 24_000).Select(BitConverter.GetBytes).ToArray();
+        var keys = Enumerable.Range(0, 6000).Select(BitConverter.GetBytes).ToArray();
         foreach (var key in keys)
             cache.Put(1, hasher.Hash(key), LocationOf(1, key, value), key, value);
         Assert.InRange(keys.Count(key => !cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value)), 0, keys.Length / 100);

@@ -14,4 +14,7 @@ internal struct BatchProgress
 
     /// <summary>The GETs before this index count as hits or misses already. An MGET may start again (C35).</summary>
     public int CountedGets;
+
+    /// <summary>Set while the batch is queued with replies from this reader, which lack the confirmation of the leadership.</summary>
+    public DirectReader? ReadBy;
 }

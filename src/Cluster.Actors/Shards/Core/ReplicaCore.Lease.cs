@@ -28,6 +28,15 @@ public sealed partial class ReplicaCore
     /// <summary>The most that stamps have run ahead of the clock to stay unique. The lease subtracts it.</summary>
     private long _stampLead;
 
+    /// <summary>
+    /// Before this time <see cref="RequestRead"/> would confirm a read at once: under a lease, or for good as the only voter. Any input may
+    /// shorten it, and that must be known before the input's effects are executed.
+    /// </summary>
+    internal long ConfirmedUntil =>
+        Configuration.Voters.Length == 1 && IsLeading && _commit >= _noOp && Configuration.IsVoter(_self, _incarnation)
+            ? long.MaxValue
+            : LeaseUntil();
+
     /// <summary>The end of the current lease, or MinValue.</summary>
     private long LeaseUntil()
     {

@@ -210,9 +210,10 @@ internal sealed partial class CommandEvaluator
             case CommandKind.Get or CommandKind.GetRange:
                 var id = _store.Databases.IdOf(batch[index].Database, batch.Key(index));
                 if (!TryFind(batch, index, id, out var lookup)) return ReplyDependency.None;
-                if (!CommittedReader.TryGet(_store, Paged, batch, index, KeyOf(batch, index), lookup, ref cold))
+                var hash = id.InSpace(_store.Databases.SpaceOf(id.Space));
+                if (!CommittedReader.TryGet(_store, Paged, batch, index, KeyOf(batch, index), hash, lookup, ref cold))
                     throw MissingHead(batch, index, lookup);
-                NoteGet(batch, index, id, lookup);
+                NoteGet(batch, index, hash, lookup);
                 return ReplyDependency.Look(lookup.PendingLsn);
             case CommandKind.Set when batch[index].IsPlainSet && batch.RequestAt(index) is var set && IsDirect(batch[index].Database, set):
                 return Set(batch, index, set);
@@ -277,11 +278,11 @@ internal sealed partial class CommandEvaluator
     private bool MustBeStaged(int database, ReadOnlySpan<byte> name) => Runner.Gate is { IsFull: true }
         || (_staged.Events.Wants(KeyEvent.Expired) && _store.Databases.Find(database, name).IsExpired(CommandTime));
 
-    private void NoteGet(CommandBatch batch, int index, in KeyHash id, in KeyLookup lookup)
+    private void NoteGet(CommandBatch batch, int index, in KeyHash hash, in KeyLookup lookup)
     {
         if (index < batch.Progress.CountedGets) return;
-        _staged.Accesses.NoteGet(batch, index, id.InSpace(_store.Databases.SpaceOf(id.Space)), lookup.Found);
-        if (lookup.Found || id.IsHidden || !_staged.Events.Wants(KeyEvent.Miss)) return;
+        _staged.Accesses.NoteGet(batch, index, hash, lookup.Found);
+        if (lookup.Found || hash.IsHidden || !_staged.Events.Wants(KeyEvent.Miss)) return;
         Events!.Notify(_store.LastLsn, KeyEvent.Miss, "keymiss"u8, KeyOf(batch, index));
         Events.CommitAdvanced(_store.CommitLsn);
     }

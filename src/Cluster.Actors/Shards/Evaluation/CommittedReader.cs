@@ -14,13 +14,13 @@ internal static class CommittedReader
     /// head of a large string must be fetched first.
     /// </summary>
     public static bool TryGet(
-        ShardStore store, PagedStrings paged, CommandBatch batch, int index, ReadOnlySpan<byte> key, in KeyLookup lookup,
+        ShardStore store, PagedStrings paged, CommandBatch batch, int index, ReadOnlySpan<byte> key, in KeyHash hash, in KeyLookup lookup,
         ref List<ColdValue>? cold)
     {
         if (lookup.Tag == StringHead.Tag) return paged.TryGet(batch, index, key, lookup, ref cold);
         if (lookup.Tag != 0 && !batch[index].AcceptsAnyType) batch.SetDataError(index, CommandCall.WrongType);
         else if (!lookup.Found || lookup.Tag != 0) SetAbsent(batch, index);
-        else if (!TryCopyFromMemory(store, batch, index, key, lookup.Location))
+        else if (!TryCopyFromMemory(store, batch, index, key, hash, lookup.Location))
             (cold ??= []).Add(ColdValue.Of(store, index, lookup.Location) with { Space = SpaceKeys.SpaceOf(key) });
         return true;
     }
@@ -58,7 +58,7 @@ internal static class CommittedReader
         if (!TryReserve(batch, index, location.ValueLength(key.Length), out var to, out int offset)) return true;
         var outcome = batch[index].Kind == CommandKind.GetRange
             ? store.ReadRangeFromDisk(location, key, offset, to, out _, pin: pin)
-            : store.ReadFromDisk(location, key, to, pin: pin);
+            : store.ReadWholeFromDisk(location, key, to, pin);
         return Finish(batch, index, outcome);
     }
 
@@ -85,7 +85,7 @@ internal static class CommittedReader
                     var hash = store.HashOf(key);
                     var lookup = store.FindCommitted(hash);
                     if (lookup.IsExpired(now)) lookup = default;
-                    isServed = TryGet(store, new(store, isNewest: false, heads), batch, i, key, lookup, ref cold);
+                    isServed = TryGet(store, new(store, isNewest: false, heads), batch, i, key, hash, lookup, ref cold);
                     if (isServed) evaluator.Runner.Staged.Accesses.NoteGet(batch, i, hash, lookup.Found);
                     break;
                 case var kind when !batch[i].IsWrite && (kind == CommandKind.Call || CommandKinds.IsRequest(kind)):
@@ -123,12 +123,13 @@ internal static class CommittedReader
     /// <summary>
     /// The value, or the part of it that was asked for. False if it has to be read from disk; the command has no reply then.
     /// </summary>
-    private static bool TryCopyFromMemory(ShardStore store, CommandBatch batch, int index, ReadOnlySpan<byte> key, ValueLocation location)
+    private static bool TryCopyFromMemory(
+        ShardStore store, CommandBatch batch, int index, ReadOnlySpan<byte> key, in KeyHash hash, ValueLocation location)
     {
         if (!TryReserve(batch, index, location.ValueLength(key.Length), out var to, out int offset)) return true;
         var outcome = batch[index].Kind == CommandKind.GetRange
             ? store.ReadRangeFromMemory(location, key, offset, to, out _)
-            : store.ReadFromMemory(location, key, to);
+            : store.ReadWholeFromMemory(hash, location, key, to);
         if (Finish(batch, index, outcome)) return true;
         batch.ColdBytes += to.Length;
         return false;

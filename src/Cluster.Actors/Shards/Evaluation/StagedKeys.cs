@@ -200,8 +200,8 @@ internal sealed partial class StagedKeys : IStagedKeys
     }
 
     /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
-    /// <param name="whole">The key's hash if the range is the whole value, which may then come from the cache.</param>
-    private bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? whole = null)
+    /// <param name="hash">The key's, if the caller has it.</param>
+    private bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null)
     {
         if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
         if (StagedWrites.Holds(location))
@@ -211,8 +211,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         }
 
         var outcome = _view == KeyView.Frozen ? ReadFromDisk(key, location, offset, to)
-            : whole is { } hash ? _store.ReadWholeFromMemory(hash, location, key, to, isNewest: _view == KeyView.Newest)
-            : offset == 0 ? _store.ReadFromMemory(location, key, to)
+            : offset == 0 ? _store.ReadWholeFromMemory(hash ?? _store.HashOf(key), location, key, to, isNewest: _view == KeyView.Newest)
             : _store.ReadRangeFromMemory(location, key, offset, to, out _);
         if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
             outcome = _fetched?.TryCopy(location, key, to, offset) ?? outcome;
@@ -268,7 +267,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         Keyspace.Spend(10 + to.Length / 1024);
         var hash = _store.HashOf(key);
         if (hash.IsPage) HasReadStringPages = true;
-        if (!TryCopy(key, Lookup(key, hash).Location, offset, to, offset == 0 ? hash : null)) throw AnotherKey();
+        if (!TryCopy(key, Lookup(key, hash).Location, offset, to, hash)) throw AnotherKey();
     }
 
     public ReadOnlySpan<byte> Borrow(scoped ReadOnlySpan<byte> key, int offset, int length)
@@ -435,7 +434,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         {
             Checkpoint();
             var outcome = offset == 0
-                ? _store.ReadFromDisk(location, key, to)
+                ? _store.ReadWholeFromDisk(location, key, to)
                 : _store.ReadRangeFromDisk(location, key, offset, to, out _);
             if (outcome != ValueReadOutcome.Gone) return outcome;
             var moved = _store.FindCommitted(key);

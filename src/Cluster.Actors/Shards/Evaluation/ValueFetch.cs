@@ -122,7 +122,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
         {
             var key = _bytes.Slice(entry.KeyOffset, entry.KeyLength);
             return piece.Offset == 0
-                ? store.ReadFromDisk(piece.Location, key, to)
+                ? store.ReadWholeFromDisk(piece.Location, key, to)
                 : store.ReadRangeFromDisk(piece.Location, key, piece.Offset, to, out _);
         }
         catch (StorageException e) when (e.Notice is not null)

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
 using Cluster.Storage.Integrity;
 
 namespace Cluster.Actors.Shards;
@@ -78,6 +79,14 @@ internal sealed class BatchExecutor(
         held.Advance(evaluation);
         _held.Add(held);
         Fetch(held, evaluation.Need, evaluation.Wanted);
+    }
+
+    /// <summary>For a batch that a <see cref="DirectReader"/> has evaluated.</summary>
+    public void Confirm(CommandBatch batch)
+    {
+        batch.NoteDispatch();
+        evaluator.Limiter.End(batch);
+        waiting.Add(batch, ReplyDependency.Look(Lsn.None));
     }
 
     public void ValuesFetched(ValueFetch fetch)

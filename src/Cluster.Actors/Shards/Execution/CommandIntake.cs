@@ -57,10 +57,25 @@ internal sealed class CommandIntake(
     /// <summary>Returns true if the batch was one for this replica's own keys.</summary>
     private bool Serve(CommandBatch batch, ValueFetch? heads)
     {
-        if (HeldReads.TryHoldBehind(batch)) return false;
+        if (TryConfirm(batch) || HeldReads.TryHoldBehind(batch)) return false;
         bool isLocal = reads.Serves(batch);
         if (!isLocal || !(reads.TryRead(batch, heads) || (heads is null && HeldReads.TryFetchHeads(batch)))) Admit(batch);
         return isLocal;
+    }
+
+    /// <summary>C71: a batch that its connection has read in this term needs only the leadership round.</summary>
+    private bool TryConfirm(CommandBatch batch)
+    {
+        if (batch.Progress.ReadBy is not { } reader) return false;
+        if (!_leadership.CanAppend || reader.Term != _leadership.Term)
+        {
+            ShardQueue.ForgetRead(batch);
+            return false;
+        }
+
+        (batch.Progress.ReadBy, batch.Progress.Order) = (null, ++_accepted);
+        executor.Confirm(batch);
+        return true;
     }
 
     /// <summary>Takes over a batch that another node has forwarded. Returns false if it is rejected, incomplete or a duplicate.</summary>

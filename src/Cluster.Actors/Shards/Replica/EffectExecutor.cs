@@ -50,10 +50,12 @@ internal sealed class EffectExecutor(
 
     public void ExecuteAll(long now)
     {
+        parts.DirectReads.Review();
         while (_core.TryTakeEffect(out var effect))
         {
             observer?.Invoke(in effect);
             Execute(in effect, now);
+            parts.DirectReads.Review();
         }
     }
 

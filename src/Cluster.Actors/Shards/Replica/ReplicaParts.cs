@@ -36,6 +36,7 @@ internal sealed class ReplicaParts
         Bookmarks = new Bookmarks(shard, store);
         Readers = new RecordReaders(context);
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
+        DirectReads = new DirectReadGate(context, services, Freshness);
         Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
         Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
         Status = new StatusPublisher(context, Registry, Resync, services.Directory);
@@ -83,6 +84,8 @@ internal sealed class ReplicaParts
     public RecordReaders Readers { get; }
 
     public Freshness Freshness { get; }
+
+    public DirectReadGate DirectReads { get; }
 
     public SnapshotSource Source { get; }
 

@@ -442,7 +442,7 @@ internal sealed class ShardReplica
         parts.Readers.Settle(now);
         parts.Source.Tick(Core, now);
         parts.Resync.Tick(now);
-        parts.Meter.Tick(parts.Executor.Commands + parts.Reads.Commands, now);
+        parts.Meter.Tick(parts.Executor.Commands + parts.Reads.Commands + _context.Cell.Counters.DirectReads, now);
         parts.Sender.Tick(now);
     }
 

@@ -13,6 +13,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     private readonly ConcurrentQueue<BlockedCall> _interrupted = new();
     private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
+    private volatile DirectReader? _reader;
     private int _count;
     private int _interruptedCount;
     private long _bytes;
@@ -30,6 +31,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     /// <summary>Waiting clients that an actor has left to its successor.</summary>
     internal ConcurrentQueue<BlockedCall> Inherited { get; } = new();
+
+    /// <summary>Null while no replica on this node may be read. The shard's actor sets it.</summary>
+    internal DirectReader? Reader { get => _reader; set => _reader = value; }
 
     internal bool HasInterrupted => Volatile.Read(ref _interruptedCount) > 0;
 
@@ -56,6 +60,36 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
         RefuseIfAbandoned(); // the actor may have ended since the first check
         return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="Submit"/>, but the calling thread reads what it can (C70). No earlier batch of the same lane may be unanswered.
+    /// </summary>
+    /// <param name="isAnswered">The batch is complete already, so the next one of its lane may come this way too.</param>
+    internal bool ReadOrSubmit(CommandBatch batch, out bool isAnswered)
+    {
+        isAnswered = false;
+        if (Reader is not { } reader || !reader.TryRead(batch)) return Submit(batch);
+        // R7: the clock and the confirmation are read after the keys.
+        Volatile.ReadBarrier();
+        (batch.Shard, batch.Progress.SubmittedAt) = (Shard, _clock.Now);
+        if (isAnswered = (batch.ReadOnly || batch.Progress.SubmittedAt < reader.ConfirmedUntil) && Reader == reader)
+        {
+            batch.Complete();
+            return true;
+        }
+
+        batch.Progress.ReadBy = reader;
+        if (Submit(batch)) return true;
+        ForgetRead(batch);
+        return false;
+    }
+
+    /// <summary>Drops replies that will never be confirmed, so that the batch goes on like any other.</summary>
+    internal static void ForgetRead(CommandBatch batch)
+    {
+        batch.Progress.ReadBy = null;
+        batch.ClearReplies();
     }
 
     /// <summary>For the actor, before it drains: a put from here on wakes it again.</summary>
@@ -105,7 +139,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
             batch = _batches.PopFront();
             _bytes -= batch.ArgumentBytes;
             _count--;
-            return true;
         }
+
+        if (batch.Progress.ReadBy is { } reader && (onlyIfAbandoned || reader != Reader)) ForgetRead(batch);
+        return true;
     }
 }

@@ -4,6 +4,7 @@ namespace Cluster.Actors.Shards;
 public sealed class ShardCounters
 {
     private long _reads;
+    private long _directReads;
     private long _writes;
     private long _elections;
     private long _leaderChanges;
@@ -17,7 +18,10 @@ public sealed class ShardCounters
     private int _sessions;
 
     /// <summary>Operations that it has evaluated, as the leader or for READONLY clients. MGET has one for each key.</summary>
-    public long Reads => Volatile.Read(ref _reads);
+    public long Reads => Volatile.Read(ref _reads) + DirectReads;
+
+    /// <summary>Those of <see cref="Reads"/> that connections have evaluated on their own threads.</summary>
+    internal long DirectReads => Volatile.Read(ref _directReads);
 
     /// <summary>Operations that may write, whether they changed anything or not. A transaction or script is one.</summary>
     public long Writes => Volatile.Read(ref _writes);
@@ -58,6 +62,9 @@ public sealed class ShardCounters
         Volatile.Write(ref _writes, _writes + writes);
         Volatile.Write(ref _reads, _reads + end - from - writes);
     }
+
+    /// <summary>Any thread. Returns the new total.</summary>
+    internal long CountDirect(int reads) => Interlocked.Add(ref _directReads, reads);
 
     internal void Elected() => Volatile.Write(ref _elections, _elections + 1);
 

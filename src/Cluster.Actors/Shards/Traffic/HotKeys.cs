@@ -34,7 +34,15 @@ internal sealed class HotKeys(TimeProvider time, Random random)
 
     public void Note(int database, ReadOnlySpan<byte> name)
     {
-        if (--_skipped < 0) Sample(database, name);
+        if (--_skipped < 0) _skipped = Sample(database, name);
+    }
+
+    /// <summary>Notes the key of each command. Cores share the distance to the next sample, so it is written once.</summary>
+    public void NoteAll(CommandBatch batch)
+    {
+        int next = Math.Max(0, _skipped);
+        while (next < batch.Count) next += 1 + Sample(batch[next].Database, batch.Key(next));
+        _skipped = next - batch.Count;
     }
 
     public List<HotKey> Top(int count)
@@ -47,17 +55,20 @@ internal sealed class HotKeys(TimeProvider time, Random random)
         }
     }
 
-    private void Sample(int database, ReadOnlySpan<byte> name)
+    /// <summary>Returns how many accesses to skip.</summary>
+    private int Sample(int database, ReadOnlySpan<byte> name)
     {
         // A fixed distance would see only one key of a client's loop.
-        _skipped = random.Next(2 * AccessesPerSample - 1);
-        if (name.Length > NameBytesMax || Command.IsReserved(name)) return;
+        int skipped = random.Next(2 * AccessesPerSample - 1);
+        if (name.Length > NameBytesMax || Command.IsReserved(name)) return skipped;
         lock (_lock)
         {
             Age();
             ref var slot = ref SlotFor(database, name);
             (slot.Count, slot.Own) = (slot.Count + 1, slot.Own + 1);
         }
+
+        return skipped;
     }
 
     private ref Slot SlotFor(int database, ReadOnlySpan<byte> name)

@@ -3,9 +3,11 @@ namespace Cluster.Actors.Shards;
 /// <summary>What this node has done with a shard's keys since it started. One writer (the shard's actor), any reader.</summary>
 internal sealed class KeyTraffic
 {
-    public long Hits { get; set; }
+    private long _hits, _misses, _directHits, _directMisses;
 
-    public long Misses { get; set; }
+    public long Hits => _hits + _directHits;
+
+    public long Misses => _misses + _directMisses;
 
     public long Expired { get; set; }
 
@@ -17,4 +19,13 @@ internal sealed class KeyTraffic
     public long Swept { get; set; }
 
     public HotKeys Hot { get; } = new(TimeProvider.System, Random.Shared);
+
+    public void Count(long hits, long misses) => (_hits, _misses) = (_hits + hits, _misses + misses);
+
+    /// <summary>Any thread.</summary>
+    public void CountDirect(int hits, int misses)
+    {
+        if (hits > 0) Interlocked.Add(ref _directHits, hits);
+        if (misses > 0) Interlocked.Add(ref _directMisses, misses);
+    }
 }

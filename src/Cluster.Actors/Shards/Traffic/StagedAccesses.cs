@@ -59,8 +59,7 @@ internal sealed class StagedAccesses(ShardStore store)
     {
         if (hash.IsHidden || index < batch.Progress.CountedGets) return;
         batch.Progress.CountedGets = index + 1;
-        if (found) Traffic.Hits++;
-        else Traffic.Misses++;
+        Traffic.Count(found ? 1 : 0, found ? 0 : 1);
         if (batch.NoTouch) return;
         if (found) store.Directory.Touch(hash);
         Traffic.Hot.Note(batch[index].Database, batch.Key(index));
@@ -75,7 +74,8 @@ internal sealed class StagedAccesses(ShardStore store)
     /// <param name="hasRecord">Its commit touches the keys that were written.</param>
     public void Apply(bool hasRecord)
     {
-        (Traffic.Hits, Traffic.Misses, Traffic.Expired) = (Traffic.Hits + _hits, Traffic.Misses + _misses, Traffic.Expired + Expired);
+        Traffic.Count(_hits, _misses);
+        Traffic.Expired += Expired;
         Traffic.ExpiredFields += ExpiredFields;
         var needed = hasRecord ? KeyAccess.Read : KeyAccess.Touches;
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(_keys))

@@ -159,8 +159,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     /// <summary>Hands the batches to their shards. The round may be complete before this returns.</summary>
     /// <param name="isAlone">Nothing else of the connection is in flight, and it can wait for this round.</param>
+    /// <param name="isNext">The shards have answered all earlier rounds in full, so this thread may read for them (C70).</param>
     /// <returns>Whether its write was combined with those of other connections. The next round must then wait for it.</returns>
-    public bool Submit(ShardRouter? router, RespMetrics metrics, int chain, bool isAlone = false)
+    public bool Submit(ShardRouter? router, RespMetrics metrics, int chain, bool isAlone = false, bool isNext = false)
     {
         bool mayCombine = isAlone && _batches.Count == 1 && _executed is [{ Spec.MayBeCombined: true }], isCombined = false;
         metrics.RoundTaken(_plans.Count);
@@ -171,12 +172,13 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Charge(FilledBytes);
         _pending += _batches.Count;
         var allowance = ReplyAllowance.Of(chain, AllowanceBytes / Math.Max(1, _batches.Count));
+        ulong busyShards = isNext ? 0 : ulong.MaxValue;
         for (int i = 0; i < _batches.Count; i++)
         {
             var batch = _batches[i];
             if (!batch.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
             if (isCombined = mayCombine && router!.Combiners.TrySubmit(_shards[i], batch)) continue;
-            if (router is not null && router.QueueOf(_shards[i]).Submit(batch)) continue;
+            if (router is not null && TrySubmit(router.QueueOf(_shards[i]), batch, ref busyShards)) continue;
             metrics.BatchRefused();
             Refuse(batch, ShardQueue.FullError);
         }
@@ -193,6 +195,15 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Charge(batch.ReplyLength);
         _completedAt = Environment.TickCount64;
         CountDown();
+    }
+
+    /// <param name="busyShards">Has the bit of each shard, modulo 64, at which the connection may have an unanswered batch.</param>
+    private static bool TrySubmit(ShardQueue queue, CommandBatch batch, ref ulong busyShards)
+    {
+        ulong bit = 1UL << queue.Shard;
+        bool isAnswered = false, isTaken = (busyShards & bit) == 0 ? queue.ReadOrSubmit(batch, out isAnswered) : queue.Submit(batch);
+        if (!isAnswered) busyShards |= bit;
+        return isTaken;
     }
 
     private void Refuse(CommandBatch batch, ReadOnlySpan<byte> error)

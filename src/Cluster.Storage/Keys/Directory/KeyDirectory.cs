@@ -69,6 +69,18 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         return Find(hash, out location, out expiresAt);
     }
 
+    /// <summary>Looks up several keys, each at a moment of its own, and overlaps their cache misses. Any thread.</summary>
+    internal void FindAll(ReadOnlySpan<KeyHash> hashes, Span<KeyLookup> found)
+    {
+        using var guard = _epochs.Enter();
+        for (var i = 0; i < hashes.Length; i++)
+        {
+            if (i % PrefetchMax == 0 && hashes.Length - i > 1)
+                Prefetch(hashes.Slice(i, Math.Min(PrefetchMax, hashes.Length - i)));
+            found[i] = Find(hashes[i], out var location, out var expiresAt) ? new KeyLookup(true, Lsn.None, location, expiresAt) : default;
+        }
+    }
+
     /// <summary>A lookup without an epoch guard. Safe only on the writer's thread, because no other thread frees pages.</summary>
     public bool TryFindAsWriter(in KeyHash hash, out ValueLocation location, out long expiresAt) => Find(hash, out location, out expiresAt);
 
@@ -154,6 +166,22 @@ public sealed unsafe partial class KeyDirectory : IDisposable
 
     /// <summary>Notes a use of the key, if it exists. Writer only.</summary>
     internal void Touch(in KeyHash hash) => Touch(EntryOf(hash));
+
+    /// <summary>
+    /// Notes a use of each key that exists. Any thread. A use is lost, or counts for a neighbour, if the writer moves the entry just then.
+    /// </summary>
+    /// <param name="seed">Differs from call to call.</param>
+    internal void TouchAll(ReadOnlySpan<KeyHash> hashes, ulong seed)
+    {
+        using var guard = _epochs.Enter();
+        foreach (ref readonly var hash in hashes)
+        {
+            var entry = EntryOf(hash);
+            // A hot key's mark rarely changes, so its line can stay in the caches of all cores.
+            if (entry != null && Access.Touched(entry->Mark, ref seed) is var mark && mark != entry->Mark)
+                entry->Mark = mark;
+        }
+    }
 
     /// <summary>The key must exist. Writer only.</summary>
     internal void SetMark(in KeyHash hash, uint mark) => EntryOf(hash)->Mark = mark;

@@ -2,52 +2,72 @@ using System.Buffers;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Storage.Keys;
+
+/// <summary>What a key's hash says about where its copy lies.</summary>
+/// <param name="Place">Chooses the ring.</param>
+/// <param name="Bits">Choose the set within the ring, and the tag within the set.</param>
+internal readonly record struct CacheAddress(uint Store, int Place, uint Bits);
 
 /// <summary>
 /// A part of a <see cref="CollectionCache"/>: copies that are written round a ring, where each displaces the oldest, and their index. An
 /// old copy that was used during its round stays for another. A new value of a key overwrites its copy if it fits.
-/// The index has sets of eight slots; a slot holds bits of the hash and an offset.
+/// The index has sets of eight slots; a slot holds bits of the hash and an offset. Callers hold the ring's lock.
 /// </summary>
 /// <remarks>
-/// Invariants, under the lock:
+/// Invariants:
 /// I1 Copies lie back to back from 0 to _next, and from _oldest to _end.
-/// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot.
+/// I2 A slot is 0 or points to the start of one of those copies, whose header names that slot and a place from First to End.
 /// </remarks>
-/// <param name="index">Zeroed, aligned to a cache line, and of the size that <see cref="IndexBytesFor"/> gives.</param>
-internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, int bytesMax)
+internal sealed unsafe class CacheRing
 {
-    /// <summary>Each ring has its own lock, so that shards rarely wait for each other.</summary>
+    /// <summary>Small enough that threads rarely want the same ring, and that a split holds its lock for about a millisecond.</summary>
     public const int BytesMax = UnitBytes << OffsetBits;
 
-    public const int LineBytes = 64;
+    private const int LineBytes = 64;
     private const int SlotsPerSet = 8;
     private const int UnitBytes = 16;
 
-    /// <summary>A full set displaces a copy that may be in use. With about three slots for each usual copy, few sets are full.</summary>
-    /// <remarks>128, the least at which <see cref="Copy.Slot"/> can name every slot.</remarks>
-    private const int BytesPerSlot = BytesMax / (ushort.MaxValue + 1);
+    /// <summary>A full set displaces a copy that may be in use. With two or more slots for each usual copy, few sets are full.</summary>
+    private const int BytesPerSlot = 64;
 
-    /// <summary>A miss may wait for the disk, so the ring grows well ahead of them.</summary>
-    private const int CopiesPerMiss = 8;
+    /// <summary>A miss may wait for the disk, so a full ring is split once misses have asked for this part of it.</summary>
+    private const int BytesPerMissedByte = 8;
 
     /// <summary>Bounds the work of one new copy in a ring that is full of used ones.</summary>
     private const int KeptPerCopyMax = 16;
 
-    private const int OffsetBits = 19;
-    private const uint OffsetMask = (1u << OffsetBits) - 1;
+    /// <summary>The processor follows a longer copy by itself.</summary>
+    private const int PrefetchBytesMax = 4 * LineBytes;
 
+    private const int OffsetBits = 17;
+    private const uint OffsetMask = (1u << OffsetBits) - 1;
     private const uint TagMask = ~OffsetMask;
 
-    private readonly uint* _slots = index;
-    private readonly uint _setMask = (uint)(bytesMax / BytesPerSlot / SlotsPerSet - 1);
+    private readonly int _bytes;
+    private readonly byte* _memory;
+    private readonly uint* _slots;
+    private readonly uint _setMask;
+    private void* _block;
     private SpinLock _gate = new(enableThreadOwnerTracking: false);
-    private int _limit = bytesMin;
     private int _next;
     private int _oldest;
     private int _end;
+    private long _missedBytes;
     private uint _displaced;
+
+    /// <param name="bytes">A power of two. The index takes another 16th. Memory is touched only as it fills.</param>
+    public CacheRing(int bytes, int first, int end)
+    {
+        _block = NativeMemory.AllocZeroed((nuint)(bytes + bytes / BytesPerSlot * sizeof(uint) + LineBytes));
+        _memory = (byte*)_block + (-(nint)_block & (LineBytes - 1));
+        _slots = (uint*)(_memory + bytes);
+        (_bytes, _setMask, First, End) = (bytes, (uint)(bytes / BytesPerSlot / SlotsPerSet - 1), first, end);
+    }
+
+    ~CacheRing() => NativeMemory.Free(_block);
 
     /// <summary>The key and the value follow it.</summary>
     private struct Copy
@@ -56,31 +76,59 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         public ValueLocation Location;
         public uint Store;
         public ushort Slot;
-        public bool WasUsed;
-        public ushort Bytes;
+        public ushort Place;
         public ushort KeyLength;
+
+        /// <summary>The size is a multiple of <see cref="UnitBytes"/>, so its lowest bit is free to mark a use.</summary>
+        public ushort BytesAndUse;
+
+        public readonly int Bytes => BytesAndUse & ~1;
+
+        public bool WasUsed { readonly get => (BytesAndUse & 1) != 0; set => BytesAndUse = (ushort)(Bytes | (value ? 1 : 0)); }
     }
 
-    public static int IndexBytesFor(int bytes) => bytes / BytesPerSlot * sizeof(uint);
+    /// <summary>The first of the places that it has.</summary>
+    public int First { get; }
+
+    /// <summary>The place after its last.</summary>
+    public int End { get; private set; }
+
+    /// <summary>The most that copies have ever taken of it. Needs no lock.</summary>
+    public int TouchedBytes { get; private set; }
+
+    public void Enter()
+    {
+        var isTaken = false;
+        _gate.Enter(ref isTaken);
+    }
+
+    /// <summary>Leaving needs no fence, which would wait until the lines of a new copy are in the processor's cache.</summary>
+    public void Exit() => _gate.Exit(useMemoryBarrier: false);
+
+    /// <summary>Whether reads have missed enough, and such a copy would displace others.</summary>
+    public bool DeservesSplit(int copyBytes) =>
+        _missedBytes >= _bytes / BytesPerMissedByte && (_end > 0 || _next + sizeof(Copy) + copyBytes > _bytes) && End - First > 1;
 
     /// <param name="generation">Marks the copy as the key's newest value, unless it is 0.</param>
-    public bool TryRead(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation)
+    public bool TryRead(in CacheAddress address, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation)
     {
-        using var locked = new Locked(ref _gate);
-        var copy = Find(store, hash, key);
+        var copy = Find(address, key);
+        // An outdated copy is no lack of room.
+        if (copy == null)
+            _missedBytes += sizeof(Copy) + key.Length + value.Length;
         if (copy == null || copy->Location != location)
             return false;
         if (generation != 0)
             copy->Generation = generation;
-        copy->WasUsed = true;
+        if (!copy->WasUsed)
+            copy->WasUsed = true;
         ValueOf(copy).CopyTo(value);
         return true;
     }
 
-    public bool TryReadNewest(uint store, uint hash, ReadOnlySpan<byte> key, long generation, IBufferWriter<byte> to)
+    public bool TryReadNewest(in CacheAddress address, ReadOnlySpan<byte> key, long generation, IBufferWriter<byte> to)
     {
-        using var locked = new Locked(ref _gate);
-        var copy = Find(store, hash, key);
+        var copy = Find(address, key);
         if (copy == null || copy->Generation != generation)
             return false;
         copy->WasUsed = true;
@@ -90,19 +138,19 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         return true;
     }
 
-    public void Put(uint store, uint hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
+    public void Put(in CacheAddress address, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
     {
         Invariant.Check(location.ValueLength(key.Length) == value.Length, "S25: a copy holds the whole value");
         var needed = sizeof(Copy) + key.Length + value.Length;
-        using var locked = new Locked(ref _gate);
-        var copy = Find(store, hash, key);
+        var copy = Find(address, key);
         if (copy == null || copy->Bytes < needed)
         {
             var wasUsed = copy != null && copy->WasUsed;
             // A value that has grown tends to grow again.
-            copy = copy == null ? Add(FreeSlot(hash), hash, needed) : Add(copy->Slot, hash, needed + needed / 4);
+            copy = copy == null ? Add(FreeSlot(address.Bits), address.Bits, needed) : Add(copy->Slot, address.Bits, needed + needed / 4);
             copy->WasUsed = wasUsed;
-            copy->Store = store;
+            copy->Store = address.Store;
+            copy->Place = (ushort)address.Place;
             copy->KeyLength = (ushort)key.Length;
             key.CopyTo(new Span<byte>(copy + 1, key.Length));
         }
@@ -112,39 +160,60 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
         value.CopyTo(new Span<byte>((byte*)(copy + 1) + key.Length, value.Length));
     }
 
-    public void Remove(uint store, uint hash, ReadOnlySpan<byte> key)
+    public void Remove(in CacheAddress address, ReadOnlySpan<byte> key)
     {
-        using var locked = new Locked(ref _gate);
-        var copy = Find(store, hash, key);
+        var copy = Find(address, key);
         if (copy != null)
             _slots[copy->Slot] = 0;
     }
 
-    /// <summary>A read has not found its copy. Once the ring has been full, that earns it room for several such copies.</summary>
-    public void NoteMiss(int copyBytes)
+    public void Move(in CacheAddress address, ValueLocation from, ValueLocation to)
     {
-        using var locked = new Locked(ref _gate);
-        if (_end > 0)
-            _limit = Math.Min(bytesMax, _limit + CopiesPerMiss * (sizeof(Copy) + copyBytes));
-    }
-
-    public void Move(uint store, uint hash, ValueLocation from, ValueLocation to)
-    {
-        var set = SetOf(hash);
-        using var locked = new Locked(ref _gate);
-        for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
+        var set = SetOf(address.Bits);
+        for (var matches = Matches(set, TagOf(address.Bits)); matches != 0; matches &= matches - 1)
         {
             var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-            if (copy->Store == store && copy->Location == from && from.Length == to.Length)
+            if (copy->Store == address.Store && copy->Location == from && from.Length == to.Length)
                 copy->Location = to;
         }
+    }
+
+    /// <summary>Needs no lock: a hint to the processor may name memory that was freed.</summary>
+    public void PrefetchSet(uint bits) => Sse.Prefetch0(SetOf(bits));
+
+    public void PrefetchCopy(uint bits, int copyBytes)
+    {
+        var set = SetOf(bits);
+        if (Matches(set, TagOf(bits)) is not (> 0 and var matches))
+            return;
+        var start = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+        var end = start + Math.Min(sizeof(Copy) + copyBytes, PrefetchBytesMax);
+        for (var line = start - ((nint)start & (LineBytes - 1)); line < end; line += LineBytes)
+            Sse.Prefetch0(line);
+    }
+
+    /// <summary>Hands its last places and their copies to a new ring that nobody uses yet, and closes the gaps.</summary>
+    public void SplitInto(CacheRing upper)
+    {
+        var (newerEnd, olderStart, olderEnd) = (_next, _oldest, _end);
+        (_next, _oldest, _end, _missedBytes, End) = (0, 0, 0, 0, upper.First);
+        Distribute(0, newerEnd, upper);
+        Distribute(olderStart, olderEnd, upper);
+    }
+
+    /// <summary>Takes over the places of the next ring, whose copies are dropped and whose memory is freed. Needs both locks.</summary>
+    public void Absorb(CacheRing upper)
+    {
+        (End, upper.End) = (upper.End, upper.First);
+        NativeMemory.Free(upper._block);
+        upper._block = null;
     }
 
     private static ReadOnlySpan<byte> ValueOf(Copy* copy) =>
         new((byte*)(copy + 1) + copy->KeyLength, copy->Location.ValueLength(copy->KeyLength));
 
     /// <summary>Never 0, which is the tag of a free slot.</summary>
-    private static uint TagOf(uint hash) => (hash & TagMask) | (~TagMask + 1);
+    private static uint TagOf(uint bits) => (bits & TagMask) | (~TagMask + 1);
 
     /// <summary>A bit for each slot with that tag.</summary>
     private static uint Matches(uint* set, uint tag)
@@ -154,17 +223,19 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
             | (Vector128.Equals(Vector128.Load(set + 4) & mask, wanted).ExtractMostSignificantBits() << 4);
     }
 
-    private uint* SetOf(uint hash) => _slots + (hash & _setMask) * SlotsPerSet;
+    private uint* SetOf(uint bits) => _slots + (bits & _setMask) * SlotsPerSet;
 
-    private Copy* CopyOf(uint slot) => (Copy*)(memory + (slot & OffsetMask) * UnitBytes);
+    private Copy* CopyOf(uint slot) => (Copy*)(_memory + (slot & OffsetMask) * UnitBytes);
 
-    private Copy* Find(uint store, uint hash, ReadOnlySpan<byte> key)
+    private bool IsIndexed(Copy* copy) => _slots[copy->Slot] is not 0 and var slot && CopyOf(slot) == copy;
+
+    private Copy* Find(in CacheAddress address, ReadOnlySpan<byte> key)
     {
-        var set = SetOf(hash);
-        for (var matches = Matches(set, TagOf(hash)); matches != 0; matches &= matches - 1)
+        var set = SetOf(address.Bits);
+        for (var matches = Matches(set, TagOf(address.Bits)); matches != 0; matches &= matches - 1)
         {
             var copy = CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
-            if (copy->Store == store && key.SequenceEqual(new ReadOnlySpan<byte>(copy + 1, copy->KeyLength)))
+            if (copy->Store == address.Store && key.SequenceEqual(new ReadOnlySpan<byte>(copy + 1, copy->KeyLength)))
                 return copy;
         }
 
@@ -172,30 +243,57 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
     }
 
     /// <summary>A full set gives up one of its slots.</summary>
-    private int FreeSlot(uint hash)
+    private int FreeSlot(uint bits)
     {
-        var set = SetOf(hash);
+        var set = SetOf(bits);
         var free = Matches(set, tag: 0);
         return (int)(set - _slots) + (free != 0 ? BitOperations.TrailingZeroCount(free) : (int)(_displaced++ % SlotsPerSet));
     }
 
-    private Copy* Add(int slot, uint hash, int needed)
+    private Copy* Add(int slot, uint bits, int needed)
     {
         needed = (needed + UnitBytes - 1) & -UnitBytes;
         _slots[slot] = 0;
         MakeRoom(needed);
-        var copy = (Copy*)(memory + _next);
-        (copy->Slot, copy->WasUsed) = ((ushort)slot, false);
-        copy->Bytes = (ushort)needed;
-        _slots[slot] = TagOf(hash) | (uint)(_next / UnitBytes);
-        _next += needed;
+        var copy = Claim(slot, TagOf(bits), needed);
+        (copy->Slot, copy->BytesAndUse) = ((ushort)slot, (ushort)needed);
         return copy;
+    }
+
+    /// <summary>Takes that many bytes at <see cref="_next"/>, and points the slot at them.</summary>
+    private Copy* Claim(int slot, uint tag, int bytes)
+    {
+        var copy = (Copy*)(_memory + _next);
+        _slots[slot] = tag | (uint)(_next / UnitBytes);
+        _next += bytes;
+        TouchedBytes = Math.Max(TouchedBytes, _next);
+        return copy;
+    }
+
+    /// <summary>Moves an indexed copy to the end of this ring or another. All rings have the same slot for a key.</summary>
+    private void MoveTo(CacheRing ring, Copy* copy)
+    {
+        var (slot, bytes) = (copy->Slot, copy->Bytes);
+        var tag = _slots[slot] & TagMask;
+        _slots[slot] = 0;
+        NativeMemory.Copy(copy, ring.Claim(slot, tag, bytes), (nuint)bytes);
+    }
+
+    private void Distribute(int at, int end, CacheRing upper)
+    {
+        while (at < end)
+        {
+            var copy = (Copy*)(_memory + at);
+            at += copy->Bytes;
+            if (IsIndexed(copy))
+                MoveTo(copy->Place < End ? this : upper, copy);
+        }
     }
 
     /// <summary>Frees that many bytes at <see cref="_next"/>.</summary>
     private void MakeRoom(int needed)
     {
-        for (var kept = 0; _next + needed > (_oldest < _end ? _oldest : _limit);)
+        for (var kept = 0; _next + needed > (_oldest < _end ? _oldest : _bytes);)
         {
             if (_oldest == _end)
             {
@@ -203,37 +301,18 @@ internal sealed unsafe class CacheRing(byte* memory, uint* index, int bytesMin, 
                 continue;
             }
 
-            var copy = (Copy*)(memory + _oldest);
-            int bytes = copy->Bytes;
-            _oldest += bytes;
-            ref var slot = ref _slots[copy->Slot];
-            if (slot == 0 || CopyOf(slot) != copy)
+            var copy = (Copy*)(_memory + _oldest);
+            _oldest += copy->Bytes;
+            if (!IsIndexed(copy))
                 continue;
             if (!copy->WasUsed || kept++ >= KeptPerCopyMax)
             {
-                slot = 0;
+                _slots[copy->Slot] = 0;
                 continue;
             }
 
             copy->WasUsed = false;
-            NativeMemory.Copy(copy, memory + _next, (nuint)bytes);
-            slot = (slot & ~OffsetMask) | (uint)(_next / UnitBytes);
-            _next += bytes;
+            MoveTo(this, copy);
         }
-    }
-
-    /// <summary>Leaving needs no fence, which would wait until the lines of a new copy are in the processor's cache.</summary>
-    private readonly ref struct Locked
-    {
-        private readonly ref SpinLock _gate;
-
-        public Locked(ref SpinLock gate)
-        {
-            var isTaken = false;
-            gate.Enter(ref isTaken);
-            _gate = ref gate;
-        }
-
-        public void Dispose() => _gate.Exit(useMemoryBarrier: false);
     }
 }

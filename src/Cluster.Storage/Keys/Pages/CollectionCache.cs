@@ -1,59 +1,101 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
+using System.Numerics;
+using System.Runtime.Intrinsics.X86;
 
 namespace Cluster.Storage.Keys;
 
 /// <summary>
-/// Copies of the heads and pages that were used recently, in bounded unmanaged memory. It saves a system call for each of them.
+/// Copies of the strings, heads and pages that were used recently, in bounded unmanaged memory. It saves a system call for each of them.
 /// The stores of a process share one. Any thread.
 /// </summary>
 /// <remarks>
+/// A key's hash names a place, and each ring has a range of places. The cache grows by splitting a ring in which reads miss, and shrinks
+/// by joining neighbours. A ring's places change only under its lock, so a key never has a copy in a second ring.
 /// S25: a copy is returned only for the store, key and location that it was made for. A store never uses a location for other bytes, so
 /// nothing is ever invalidated: after a write, a truncation or a snapshot the lookups simply name other locations or another store.
 /// S26: a page's copy that carries its store's <see cref="KeyState.CacheGeneration"/> is its newest value, and needs no lookup.
 /// </remarks>
-public sealed unsafe class CollectionCache
+public sealed class CollectionCache
 {
     /// <summary>The limit for a key and its value together. A larger one gains little from a saved system call.</summary>
     public const int EntryBytesMax = 4000;
 
-    private const long ProcessBytesMin = 64L << 20, ProcessBytesMax = 256L << 20;
+    /// <summary>128 GiB.</summary>
+    internal const long CapacityMax = (long)PlacesMax * CacheRing.BytesMax;
+
+    private const int PlacesMax = ushort.MaxValue + 1;
+    private const long ProcessBytesMin = 64L << 20;
 
     private static readonly Lazy<CollectionCache> Shared = new(static () =>
     {
-        var bytesMax = 1L << (int)long.Log2(MemoryBudget.Scale(ProcessBytesMax));
-        return new CollectionCache(Math.Min(ProcessBytesMin, bytesMax), bytesMax);
+        var plan = MemoryBudget.OfProcess.Plan;
+        var cache = new CollectionCache(Math.Min(ProcessBytesMin, plan.CacheBytesMin), plan.CacheBytesMax);
+        cache.LimitTo(plan.CacheBytesMin);
+        return cache;
     });
 
-    private readonly CacheRing[] _rings;
-    private readonly byte* _memory;
+    private readonly CacheRing[] _places;
+    private readonly int _ringBytes;
+    private readonly Lock _resizing = new();
+    private volatile int _rings;
+    private volatile int _ringsMax;
     private uint _lastStore;
 
     /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
-    /// <param name="bytesMax">
-    /// What it grows to while reads miss: a power of two. The index takes another 32nd. Memory is touched only as it fills.
-    /// </param>
+    /// <param name="bytesMax">What it grows to while reads miss. The index takes another 16th. Memory is touched only as it fills.</param>
     public CollectionCache(long bytesMin, long bytesMax)
     {
-        ArgumentOutOfRangeException.ThrowIfNotEqual(long.PopCount(bytesMax), 1, nameof(bytesMax));
+        ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin, 8 << 10);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(bytesMin, bytesMax);
-        var ringBytes = (int)Math.Min(bytesMax, CacheRing.BytesMax);
-        _rings = new CacheRing[bytesMax / ringBytes];
-        ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin / _rings.Length, 8 << 10, nameof(bytesMin));
-        var (indexBytes, alignment) = (CacheRing.IndexBytesFor(ringBytes), CacheRing.LineBytes);
-        _memory = (byte*)NativeMemory.AllocZeroed((nuint)(bytesMax + (long)_rings.Length * indexBytes + alignment));
-        var copies = _memory + (-(nint)_memory & (alignment - 1));
-        var indexes = copies + bytesMax;
-        for (var i = 0; i < _rings.Length; i++)
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytesMax, CapacityMax);
+        var firstBytes = 1L << (int)long.Log2(bytesMin);
+        _ringBytes = (int)Math.Min(firstBytes, CacheRing.BytesMax);
+        (_rings, _ringsMax) = ((int)(firstBytes / _ringBytes), (int)Math.Min(bytesMax / _ringBytes, PlacesMax));
+        _places = new CacheRing[BitOperations.RoundUpToPowerOf2((uint)_ringsMax)];
+        for (int first = 0, width = _places.Length / _rings; first < _places.Length; first += width)
+            Publish(new CacheRing(_ringBytes, first, first + width));
+    }
+
+    public static CollectionCache OfProcess => Shared.Value;
+
+    /// <summary>What copies could take without its growing.</summary>
+    internal long Capacity => (long)_rings * _ringBytes;
+
+    /// <summary>The memory that copies have taken.</summary>
+    internal long Bytes
+    {
+        get
         {
-            _rings[i] = new CacheRing(
-                copies + (long)i * ringBytes, (uint*)(indexes + i * indexBytes), (int)(bytesMin / _rings.Length), ringBytes);
+            long bytes = 0;
+            lock (_resizing)
+            {
+                for (var place = 0; place < _places.Length; place = _places[place].End)
+                    bytes += _places[place].TouchedBytes;
+            }
+
+            return bytes;
         }
     }
 
-    ~CollectionCache() => NativeMemory.Free(_memory);
-
-    public static CollectionCache OfProcess => Shared.Value;
+    /// <summary>Sets what it may grow to, and frees what it has beyond that.</summary>
+    internal void LimitTo(long bytes)
+    {
+        lock (_resizing)
+        {
+            _ringsMax = (int)Math.Clamp(bytes / _ringBytes, 1, _places.Length);
+            // The rings with the fewest places go first, so that the others stay about equally loaded.
+            for (var width = 2; _rings > _ringsMax; width *= 2)
+            {
+                for (var ring = _places[0]; ring.End < _places.Length && _rings > _ringsMax;)
+                {
+                    if (_places[ring.End].End - ring.First <= width)
+                        Join(ring, _places[ring.End]);
+                    else
+                        ring = _places[ring.End];
+                }
+            }
+        }
+    }
 
     /// <summary>For a store that opens. Its file numbers start again, so it must not see the copies of an earlier opening.</summary>
     internal uint NewStore() => Interlocked.Increment(ref _lastStore);
@@ -65,20 +107,17 @@ public sealed unsafe class CollectionCache
     {
         if (key.Length + value.Length > EntryBytesMax)
             return false;
-        var ring = RingOf(store, hash, out var bits);
-        var found = ring.TryRead(store, bits, location, key, value, generation);
-        if (!found)
-            ring.NoteMiss(key.Length + value.Length);
-        GC.KeepAlive(this);
-        return found;
+        var address = AddressOf(store, hash);
+        using var held = Hold(address.Place);
+        return held.Ring.TryRead(address, location, key, value, generation);
     }
 
     /// <summary>Appends the key's copy if it was the newest value in that generation of its store (S26).</summary>
     internal bool TryReadNewest(uint store, in KeyHash hash, ReadOnlySpan<byte> key, long generation, IBufferWriter<byte> to)
     {
-        var found = RingOf(store, hash, out var bits).TryReadNewest(store, bits, key, generation, to);
-        GC.KeepAlive(this);
-        return found;
+        var address = AddressOf(store, hash);
+        using var held = Hold(address.Place);
+        return held.Ring.TryReadNewest(address, key, generation, to);
     }
 
     /// <summary>Replaces the key's copy by the whole value at that location, or removes it if the value is too large.</summary>
@@ -87,30 +126,122 @@ public sealed unsafe class CollectionCache
         uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation = 0)
     {
         if (key.Length + value.Length > EntryBytesMax)
+        {
             Remove(store, hash, key);
-        else
-            RingOf(store, hash, out var bits).Put(store, bits, location, key, value, generation);
-        GC.KeepAlive(this);
+            return;
+        }
+
+        var address = AddressOf(store, hash);
+        // Without the ring's lock this is a guess, which costs at most an early or late split.
+        if (_rings < _ringsMax && _places[address.Place].DeservesSplit(key.Length + value.Length))
+            Split(address.Place, key.Length + value.Length);
+        using var held = Hold(address.Place);
+        held.Ring.Put(address, location, key, value, generation);
     }
 
     internal void Remove(uint store, in KeyHash hash, ReadOnlySpan<byte> key)
     {
-        RingOf(store, hash, out var bits).Remove(store, bits, key);
-        GC.KeepAlive(this);
+        var address = AddressOf(store, hash);
+        using var held = Hold(address.Place);
+        held.Ring.Remove(address, key);
     }
 
     /// <summary>A merge has copied the value unchanged.</summary>
     internal void Move(uint store, in KeyHash hash, ValueLocation from, ValueLocation to)
     {
-        RingOf(store, hash, out var bits).Move(store, bits, from, to);
-        GC.KeepAlive(this);
+        if (from.Length > EntryBytesMax + KeyOperationFormat.HeaderBytes(from.HasExpiry))
+            return;
+        var address = AddressOf(store, hash);
+        using var held = Hold(address.Place);
+        held.Ring.Move(address, from, to);
+    }
+
+    /// <summary>Overlaps the processor's cache misses for values that are about to be read.</summary>
+    internal void Prefetch(uint store, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
+    {
+        if (!Sse.IsSupported)
+            return;
+        foreach (ref readonly var hash in hashes)
+        {
+            var address = AddressOf(store, hash);
+            _places[address.Place].PrefetchSet(address.Bits);
+        }
+
+        for (var i = 0; i < hashes.Length; i++)
+        {
+            if (!found[i].Found)
+                continue;
+            var address = AddressOf(store, hashes[i]);
+            using var held = Hold(address.Place);
+            held.Ring.PrefetchCopy(address.Bits, found[i].Location.Length);
+        }
     }
 
     /// <summary>The pages of different stores have the same hashes, so the store is mixed in.</summary>
-    private CacheRing RingOf(uint store, in KeyHash hash, out uint bits)
+    private CacheAddress AddressOf(uint store, in KeyHash hash)
     {
         var mixed = hash.Low ^ (store * 0x9e3779b97f4a7c15);
-        bits = (uint)mixed;
-        return _rings[(int)(mixed >> 32) & (_rings.Length - 1)];
+        return new CacheAddress(store, (int)(mixed >> 32) & (_places.Length - 1), (uint)mixed);
+    }
+
+    /// <summary>Locks the ring that has the place.</summary>
+    private Held Hold(int place)
+    {
+        while (true)
+        {
+            var ring = Volatile.Read(ref _places[place]);
+            ring.Enter();
+            if (place < ring.End)
+                return new Held(ring);
+            ring.Exit();
+        }
+    }
+
+    /// <summary>Does nothing while another thread resizes the cache, so that no reader waits for more than its own ring.</summary>
+    private void Split(int place, int copyBytes)
+    {
+        if (!_resizing.TryEnter())
+            return;
+        try
+        {
+            var ring = _places[place];
+            if (_rings >= _ringsMax || !ring.DeservesSplit(copyBytes))
+                return;
+            var upper = new CacheRing(_ringBytes, (ring.First + ring.End) / 2, ring.End);
+            using var held = Hold(place);
+            ring.SplitInto(upper);
+            Publish(upper);
+            _rings++;
+        }
+        catch (OutOfMemoryException)
+        {
+            // The cache works as well at its present size.
+            _ringsMax = _rings;
+        }
+        finally
+        {
+            _resizing.Exit();
+        }
+    }
+
+    private void Join(CacheRing lower, CacheRing upper)
+    {
+        using Held first = Hold(lower.First), second = Hold(upper.First);
+        lower.Absorb(upper);
+        Publish(lower);
+        _rings--;
+    }
+
+    private void Publish(CacheRing ring)
+    {
+        for (var place = ring.First; place < ring.End; place++)
+            Volatile.Write(ref _places[place], ring);
+    }
+
+    private readonly ref struct Held(CacheRing ring)
+    {
+        public CacheRing Ring => ring;
+
+        public void Dispose() => ring.Exit();
     }
 }

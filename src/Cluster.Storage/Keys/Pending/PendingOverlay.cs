@@ -33,6 +33,9 @@ public sealed class PendingOverlay
 
     internal PendingQueue Entries => _entries;
 
+    /// <summary>Any thread may read it.</summary>
+    internal RecentChanges Recent { get; } = new();
+
     /// <summary>Pending operations, marks included.</summary>
     public int Operations => _entries.Count;
 
@@ -81,6 +84,7 @@ public sealed class PendingOverlay
         entry.Kind = PendingKind.FlushKeys;
         entry.Older = _newestMark;
         _newestMark = sequence;
+        Recent.NoteAll(lsn);
         PageChanges++;
         TableChanges++;
     }
@@ -253,7 +257,16 @@ public sealed class PendingOverlay
         entry.Hash = hash;
         HasHadPages |= hash.IsPage;
         PageChanges += hash.IsPage ? 1 : 0;
-        TableChanges += DatabaseEntry.Has(hash) ? 1 : 0;
+        if (!hash.IsHidden)
+        {
+            Recent.Note(hash, lsn);
+        }
+        else if (DatabaseEntry.Has(hash))
+        {
+            TableChanges++;
+            Recent.NoteAll(lsn);
+        }
+
         entry.Location = location;
         entry.ExpiresAt = expiresAt;
         var older = _index.Add(sequence);

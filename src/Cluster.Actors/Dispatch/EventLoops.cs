@@ -3,14 +3,17 @@ namespace Cluster.Actors.Dispatch;
 /// <summary>The event loops of the process, for clients, peers and shards. They start on demand and end with their last user.</summary>
 public static class EventLoops
 {
-    /// <summary>The other half of the cores is left to busy shards and the disk.</summary>
-    private static readonly EventLoop?[] Loops = new EventLoop?[Math.Clamp(Environment.ProcessorCount / 2, 1, 16)];
-
     private static readonly Lock Gate = new();
     private static readonly HashSet<Lease> Leases = [];
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
     private static ITimer? _watch;
     private static uint _next;
+
+    /// <summary>Those that have started. The array is replaced, never changed.</summary>
+    private static volatile EventLoop[] _loops = [];
+
+    /// <summary>How many may start. Those that have started stay when it is lowered.</summary>
+    internal static int Count { get; set; } = ThreadPlan.For(Environment.ProcessorCount, shards: 1, memoryBytes: 0).EventLoops;
 
     /// <summary>Keeps the loops available until the result is disposed.</summary>
     public static IDisposable Acquire()
@@ -33,26 +36,26 @@ public static class EventLoops
         lock (Gate)
         {
             ObjectDisposedException.ThrowIf(Leases.Count == 0, typeof(EventLoops));
-            ref var loop = ref Loops[_next++ % Loops.Length];
-            if (loop is null) Volatile.Write(ref loop, new EventLoop());
-            return loop;
+            if (_loops.Length >= Count) return _loops[_next++ % _loops.Length];
+            _loops = [.. _loops, new EventLoop()];
+            return _loops[^1];
         }
     }
 
-    /// <summary>Always the same loop for the calling thread. Null if that has not started.</summary>
-    public static EventLoop? OfThread() => Volatile.Read(ref Loops[Environment.CurrentManagedThreadId % Loops.Length]);
+    /// <summary>The same loop for a number, once all have started. Consecutive numbers get different ones. Null if none runs.</summary>
+    internal static EventLoop? At(uint number) => _loops is { Length: > 0 } loops ? loops[number % loops.Length] : null;
 
     /// <summary>A timer calls it several times a second. Nothing should hold a loop, but heartbeats must not depend on that.</summary>
     public static void ReplaceStuck()
     {
-        foreach (var loop in Loops) loop?.ReplaceIfStuck();
-        if (Array.Exists(Loops, static loop => loop is { IsLate: true })) _watch?.Change(EventLoop.LateAfter, WatchInterval);
+        foreach (var loop in _loops) loop.ReplaceIfStuck();
+        if (Array.Exists(_loops, static loop => loop.IsLate)) _watch?.Change(EventLoop.LateAfter, WatchInterval);
     }
 
     /// <summary>After an ActorSystem has ended. Remoting's caches per thread would keep it in memory while the thread lives.</summary>
     public static void Renew()
     {
-        foreach (var loop in Loops) loop?.Renew();
+        foreach (var loop in _loops) loop.Renew();
     }
 
     private sealed class Lease : IDisposable
@@ -63,7 +66,7 @@ public static class EventLoops
             {
                 if (!Leases.Remove(this) || Leases.Count > 0) return;
                 Interlocked.Exchange(ref _watch, null)?.Dispose();
-                for (int i = 0; i < Loops.Length; i++) Interlocked.Exchange(ref Loops[i], null)?.Dispose();
+                foreach (var loop in Interlocked.Exchange(ref _loops, [])) loop.Dispose();
             }
         }
     }

@@ -1,19 +1,24 @@
+using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it. Disk threads and timers wake it on a loop too, because replies and
-/// frames follow. Work that is too large for a loop wakes it in the shards' pool.
+/// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it. Disk threads and timers wake it on its home loop, because replies
+/// and frames follow. Work that is too large for a loop wakes it in the shards' pool.
 /// </summary>
 public sealed class ShardExecutor(string id) : ExecutorService(id)
 {
     public const string DispatcherId = "akka.actor.shard-dispatcher";
 
+    /// <summary>The number of each mailbox's home. They are given out in turn, so a sync of many shards wakes many loops.</summary>
+    private readonly ConditionalWeakTable<IRunnable, object> _homes = [];
+    private uint _lastHome;
+
     public override void Execute(IRunnable run)
     {
         bool staysOffLoops = NodePools.Shards.IsCurrent || NodePools.Clients.IsCurrent || Thread.CurrentThread.IsThreadPoolThread;
-        if ((WorkLoop.Current ?? (staysOffLoops ? null : EventLoops.OfThread())) is { } loop) loop.PostTurn(run);
+        if ((WorkLoop.Current ?? (staysOffLoops ? null : HomeOf(run))) is { } loop) loop.PostTurn(run);
         else NodePools.Shards.Post(run);
     }
 
@@ -21,4 +26,7 @@ public sealed class ShardExecutor(string id) : ExecutorService(id)
     public override void Shutdown()
     {
     }
+
+    private EventLoop? HomeOf(IRunnable mailbox) =>
+        EventLoops.At((uint)_homes.GetOrAdd(mailbox, static (_, self) => Interlocked.Increment(ref self._lastHome), this));
 }

@@ -88,6 +88,11 @@ public sealed record ClusterSettings
     /// <summary>Null: taken from the container.</summary>
     public long? MemoryLimit { get; init; }
 
+    /// <summary>Null: derived from the memory.</summary>
+    internal long? CacheSize { get; init; }
+
+    internal ThreadSettings Threads { get; init; } = ThreadSettings.Auto;
+
     internal Actors.Shards.DataLimit DataLimit { get; init; } = Actors.Shards.DataLimit.None;
 
     /// <summary>0 turns the scrub off.</summary>

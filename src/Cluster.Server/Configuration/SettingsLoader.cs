@@ -8,6 +8,7 @@ using Cluster.Node.Resp;
 using Cluster.Node.SqliteCluster;
 using Cluster.Storage;
 using Cluster.Storage.Files;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
 
@@ -133,9 +134,9 @@ public static class SettingsLoader
             ScrubBytesPerSecond = reader.Size("cluster.scrub.bytes-per-second", 0, 1L << 40),
             ScrubInterval = reader.Duration("cluster.scrub.interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             ReserveBytes = reader.Size("cluster.reserve-bytes", 0, 1L << 40),
-            MemoryLimit = reader.Text("cluster.memory-limit").Equals("auto", StringComparison.OrdinalIgnoreCase)
-                ? null
-                : reader.Size("cluster.memory-limit", MemoryPlan.BytesMin, 1L << 50),
+            MemoryLimit = AutoOrSize(reader, "cluster.memory-limit", MemoryPlan.BytesMin, 1L << 50),
+            CacheSize = AutoOrSize(reader, "cluster.cache-size", 1 << 20, CollectionCache.CapacityMax),
+            Threads = ThreadSettings.Read(reader),
             DataLimit = ClientSettings.DataLimitOf(reader),
             Archive = ArchiveTarget.Read(reader),
             Buckets = BucketCluster.BucketSettings.Read(reader),
@@ -247,9 +248,12 @@ public static class SettingsLoader
     /// three, because a single node may grow to three and the shard count is fixed.
     /// </summary>
     private static int ShardsOf(SettingsReader reader, int founders) =>
-        AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, 1024);
+        AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, ThreadPlan.ShardsMax);
 
-    private static int AutoOrInteger(SettingsReader reader, string key, int auto, int min, int max)
+    private static long? AutoOrSize(SettingsReader reader, string key, long min, long max) =>
+        reader.Text(key).Equals("auto", StringComparison.OrdinalIgnoreCase) ? null : reader.Size(key, min, max);
+
+    internal static int AutoOrInteger(SettingsReader reader, string key, int auto, int min, int max)
     {
         if (reader.Text(key) == "auto") return auto;
         try

@@ -63,7 +63,8 @@ internal sealed class HostedShards : NodeShards
             BalanceLeadersAfter = settings.BalanceLeadersAfter,
             CommitLagMax = settings.CommitLagMax,
         };
-        _workers = BlockingWorkers.ForNode(Environment.ProcessorCount, shards);
+        Threads = storage.Threads with { Scripts = settings.Threads.PlanFor(shards).Scripts };
+        _workers = BlockingWorkers.ForNode(Threads);
         _transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: settings.CopyBytesPerSecond);
         SlotPolicies.Configured = settings.SlotLimits;
         Archive = settings.Archive is { } target
@@ -83,6 +84,8 @@ internal sealed class HostedShards : NodeShards
 
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
+
+    public ThreadPlan Threads { get; }
 
     public override ShardDirectory Directory { get; }
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Cluster.Actors;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
@@ -124,6 +125,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
         _memory = NodeMemory.Start(_settings, OwnsProcess, _logs.CreateLogger("memory"));
         _storage = NodeStorage.Open(_settings, _logs);
+        EventLoops.Count = _storage.Threads.EventLoops;
         var stored = RefuseUnfit(_storage);
         _sqlite = new ClusterDatabases(_settings, databases => Monitored(databases));
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
@@ -235,6 +237,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _admission.TrySetResult();
     }
 
+    private void LogThreads(ThreadPlan plan) => _log.LogInformation(
+        "threads for {Cores} cores: event-loops {Loops}, sync {Sync}, merge {Merge}, hints {Hints}, disk-reads {Reads}, scripts {Scripts}",
+        Environment.ProcessorCount, plan.EventLoops, plan.Sync, plan.Merge, plan.Hints, plan.DiskReads, plan.Scripts);
+
     void INodeHost.Started(TopologyContent topology)
     {
         _topology.Attach(_node!);
@@ -243,6 +249,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             "in cluster {Cluster}: nodes {Nodes}, shards {Shards}, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
             topology.ShardCount, topology.Epoch);
         if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
+        LogThreads(((HostedShards)_node!.Shards!).Threads);
         _sharedConfig!.Attach(_node!, topology);
         var prepared = topology.Nodes.Length == 1
             ? Task.CompletedTask // it leads at once

@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Storage.Keys;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Hosting;
@@ -43,7 +44,8 @@ internal sealed class NodeMemory(MemoryBudget budget, ILogger log)
     public static NodeMemory Start(ClusterSettings settings, bool ownsProcess, ILogger log)
     {
         var budget = MemoryBudget.OfProcess;
-        var plan = budget.Plan = PlanFor(MemoryPlan.OfContainer(), settings.MemoryLimit, ownsProcess);
+        var plan = PlanFor(MemoryPlan.OfContainer(), settings.MemoryLimit, ownsProcess);
+        budget.Plan = plan = plan with { CacheBytesMax = settings.CacheSize ?? plan.CacheBytesMax };
         if (ownsProcess) budget.Resident = new ResidentMemory(plan);
         if (settings.MemoryLimit > plan.Bytes) log.LogWarning("cluster.memory-limit is lowered to the memory that the process has");
         if (Math.Max(AdvisedBytesMin, settings.Shards * AdvisedBytesPerShard) is var advised && plan.Bytes < advised)
@@ -53,12 +55,15 @@ internal sealed class NodeMemory(MemoryBudget budget, ILogger log)
 
     /// <summary>Call it once the folder and the ports are taken, so that a refused start prints only its cause.</summary>
     public void LogPlan() => log.LogInformation(
-        "{Limit} MiB of memory, of which keys may take {Keys} MiB", budget.Plan.Bytes >> 20, budget.Plan.KeyBytesMax >> 20);
+        "{Limit} MiB of memory, of which keys may take {Keys} MiB and the cache {Cache} MiB",
+        budget.Plan.Bytes >> 20, budget.Plan.KeyBytesMax >> 20, budget.Plan.CacheBytesMax >> 20);
 
     public void Tick(bool evicts)
     {
         _alarmPercent = evicts ? EvictingAlarmPercent : AlarmPercent;
         budget.Resident?.Review();
+        var cache = CollectionCache.OfProcess;
+        cache.LimitTo(budget.Plan.CacheBytesBeside(budget.UsedBytes - (budget.Resident is null ? 0 : cache.Bytes)));
         string? alarm = Alarm;
         if (alarm == _logged || Environment.TickCount64 < _quietUntil) return;
         _logged = alarm;

@@ -45,12 +45,16 @@ internal sealed class NodeStorage : IDisposable
 
     public BootstrapFile Bootstrap { get; }
 
+    /// <summary>As planned before the topology was known.</summary>
+    public required ThreadPlan Threads { get; init; }
+
     /// <summary>Blocks on the disk.</summary>
     public static NodeStorage Open(ClusterSettings settings, ILoggerFactory logs)
     {
         var folderLock = DataFolderLock.Acquire(settings.DataDir);
         CheckWhole(settings.DataDir, folderLock);
-        var writers = new WriterPool();
+        var threads = settings.Threads.PlanFor(ExpectedShards(settings));
+        var writers = new WriterPool(threads.Sync) { BackgroundThreads = threads.Merge, HousekeepingThreads = threads.Hints };
         var votes = new WriterPool(threads: 1);
         try
         {
@@ -72,7 +76,7 @@ internal sealed class NodeStorage : IDisposable
                     : null,
             };
             var state = NodeStateFile.Open(settings.DataDir, environment with { Scheduler = votes }, Guid.NewGuid());
-            return new NodeStorage(settings.DataDir, folderLock, writers, votes, environment, state);
+            return new NodeStorage(settings.DataDir, folderLock, writers, votes, environment, state) { Threads = threads };
         }
         catch
         {
@@ -82,6 +86,12 @@ internal sealed class NodeStorage : IDisposable
             throw;
         }
     }
+
+    /// <summary>The writers start before the topology is known. A node that joins may find any number of shards.</summary>
+    private static int ExpectedShards(ClusterSettings settings) =>
+        settings.NamesShards ? settings.Shards
+        : settings.BootstrapExpect == 0 ? ThreadPlan.ShardsMax
+        : Math.Max(settings.Shards, ShardFolders.In(settings.DataDir).Count - 1);
 
     /// <summary>With a new id the node would not be a member of its own shards and would have forgotten its votes.</summary>
     private static void CheckIdentity(string folder)

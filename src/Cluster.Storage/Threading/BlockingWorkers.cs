@@ -40,12 +40,7 @@ public sealed class BlockingWorkers : IBlockingWorkers
         _long = new("shard-worker", longThreads, Math.Max(1, queueMax / 4), keepsAll);
     }
 
-    /// <summary>
-    /// A shard stands still while its one long command waits, so each gets a thread, and one is spare for a command that was given up.
-    /// More than four busy threads per core would take the processor from the heartbeats.
-    /// </summary>
-    public static BlockingWorkers ForNode(int cores, int shards) =>
-        new(Math.Max(4, cores), Math.Min(shards + 1, 4 * cores), QueueMax, keepsAll: true);
+    internal static BlockingWorkers ForNode(ThreadPlan plan) => new(plan.DiskReads, plan.Scripts, QueueMax, keepsAll: true);
 
     /// <summary>Returns false if the queue is full or the pool is disposed. The caller then rejects the request or retries later.</summary>
     public bool TryRun(IBlockingWork work) => _reads.TryRun(work);

@@ -1,7 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The writer threads of a node. Participants are assigned round-robin. Two more threads, started on first use, run background work.
+/// The writer threads of a node. Participants are assigned round-robin. Further threads, started on first use, run background work.
 /// </summary>
 public sealed class WriterPool : IStorageScheduler, IDisposable
 {
@@ -9,8 +9,10 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
 
     private readonly WriterLane[] _lanes;
     private readonly Lock _gate = new();
-    private WriterLane? _background;
-    private WriterLane? _housekeeping;
+    private readonly List<WriterLane> _background = [];
+    private readonly List<WriterLane> _housekeeping = [];
+    private uint _nextBackground;
+    private uint _nextHousekeeping;
     private int _next = -1;
 
     public WriterPool(int threads = 2)
@@ -21,12 +23,16 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
             _lanes[i] = new WriterLane($"storage-writer-{i + 1}");
     }
 
+    internal int BackgroundThreads { get; init; } = 1;
+
+    internal int HousekeepingThreads { get; init; } = 1;
+
     public IStorageLane Assign() => _lanes[(uint)Interlocked.Increment(ref _next) % (uint)_lanes.Length];
 
     public IStorageLane AssignBackground()
     {
         lock (_gate)
-            return _background ??= new WriterLane(BackgroundThreadName, isUrgent: false);
+            return NextOf(_background, ref _nextBackground, BackgroundThreads, BackgroundThreadName);
     }
 
     /// <summary>It is called while shards serve. At the process's limit of threads, a lane that exists takes the work.</summary>
@@ -36,11 +42,11 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
         {
             try
             {
-                return _housekeeping ??= new WriterLane(HousekeepingThreadName, isUrgent: false);
+                return NextOf(_housekeeping, ref _nextHousekeeping, HousekeepingThreads, HousekeepingThreadName);
             }
             catch (OutOfMemoryException)
             {
-                return _background ?? _lanes[0];
+                return _housekeeping.Concat(_background).Concat(_lanes).First();
             }
         }
     }
@@ -48,9 +54,17 @@ public sealed class WriterPool : IStorageScheduler, IDisposable
     /// <summary>Stops the threads after their current rounds. Close the logs first.</summary>
     public void Dispose()
     {
-        _housekeeping?.Dispose();
-        _background?.Dispose();
-        foreach (var lane in _lanes)
+        WriterLane[] all;
+        lock (_gate)
+            all = [.. _housekeeping, .. _background, .. _lanes];
+        foreach (var lane in all)
             lane.Dispose();
+    }
+
+    private static WriterLane NextOf(List<WriterLane> lanes, ref uint next, int most, string name)
+    {
+        if (lanes.Count < most)
+            lanes.Add(new WriterLane(name, isUrgent: false));
+        return lanes[(int)(next++ % lanes.Count)];
     }
 }

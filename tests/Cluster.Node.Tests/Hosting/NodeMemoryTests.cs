@@ -25,6 +25,15 @@ public class NodeMemoryTests
     public void An_embedded_node_takes_half_of_the_memory_unless_it_has_a_limit(long? limit, long mebibytes) =>
         Assert.Equal(mebibytes, NodeMemory.PlanFor(Container(1024), limit, ownsProcess: false).Bytes >> 20);
 
+    [Theory]
+    [InlineData(256, 0, 64)]
+    [InlineData(256, 200, 16)]
+    [InlineData(10240, 1024, 2560)]
+    [InlineData(10240, 5120, 1024)]
+    [InlineData(10240, 7000, 256)]
+    public void The_cache_gives_way_to_keys_and_work(long mebibytes, long others, long cache) =>
+        Assert.Equal(cache, Container(mebibytes).CacheBytesBeside(others << 20) >> 20);
+
     [Fact]
     public void A_small_heap_on_a_large_machine_limits_work_but_not_keys()
     {

@@ -54,7 +54,7 @@ public sealed class BlockingWorkersTests
     public void Every_shard_can_run_a_long_command_at_once(int cores, int shards)
     {
         using var running = new CountdownEvent(shards);
-        using var workers = BlockingWorkers.ForNode(cores, shards);
+        using var workers = BlockingWorkers.ForNode(ThreadPlan.For(cores, shards, memoryBytes: 1L << 30));
         for (var shard = 0; shard < shards; shard++)
             Assert.True(workers.TryRunLong(new Work(() => _ = running.Signal() || running.Wait(Patience))));
         Assert.True(running.Wait(Patience));

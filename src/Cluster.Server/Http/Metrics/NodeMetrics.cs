@@ -171,6 +171,7 @@ internal static class NodeMetrics
         var memory = MemoryBudget.OfProcess;
         to.Gauge("cluster_memory_limit_bytes", "Memory that the node may use.").Sample(memory.Plan.Bytes);
         to.Gauge("cluster_memory_used_bytes", "Memory that the node uses.").Sample(memory.UsedBytes);
+        to.Gauge("cluster_memory_cache_bytes", "Memory of the cache of values.").Sample(MemoryBudget.CacheBytes);
         to.Gauge("cluster_memory_keys_bytes", "Memory of keys, pages and expiry times.").Sample(memory.KeyBytes);
         to.Gauge("cluster_memory_keys_limit_bytes", "At this much, writes that add keys are refused.").Sample(memory.Plan.KeyBytesMax);
         to.Gauge("dotnet_heap_bytes", "Managed heap.").Sample(GC.GetTotalMemory(false));

@@ -131,8 +131,10 @@ internal static class InfoCommand
         line("used_memory_process", budget.UsedBytes);
         line("used_memory_keys", budget.KeyBytes);
         line("used_memory_work", budget.ClientBytes + budget.LeasedBytes);
+        line("used_memory_cache", MemoryBudget.CacheBytes);
         line("memory_limit", budget.Plan.Bytes);
         line("memory_limit_keys", budget.Plan.KeyBytesMax);
+        line("memory_limit_cache", budget.Plan.CacheBytesMax);
         line("maxmemory", services.DataLimit.Bytes);
         line("maxmemory_human", Megabytes(services.DataLimit.Bytes));
         line("maxmemory_policy", services.DataLimit.Policy);

@@ -32,7 +32,7 @@ internal sealed class ShardScrubber : IStorageParticipant
     public ShardScrubber(ShardLogOptions options, Scrub scrub, Parts parts)
     {
         (_options, _scrub, _parts) = (options, scrub, parts);
-        _lane = options.Environment.Scheduler.AssignHousekeeping();
+        _lane = parts.Hints?.Lane ?? options.Environment.Scheduler.AssignHousekeeping();
         Pause(scrub.Interval < FirstPauseMax ? scrub.Interval : FirstPauseMax);
     }
 

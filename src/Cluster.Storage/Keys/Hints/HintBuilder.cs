@@ -46,6 +46,9 @@ internal sealed class HintBuilder : IStorageParticipant
             _lane = options.Log.Environment.Scheduler.AssignHousekeeping();
     }
 
+    /// <summary>The scrub shares it, and so never reads a hint that is being replaced.</summary>
+    public IStorageLane? Lane => _lane;
+
     /// <summary>Every segment up to this LSN has a hint or was skipped. Any thread.</summary>
     public Lsn Done => new(Volatile.Read(ref _done));
 

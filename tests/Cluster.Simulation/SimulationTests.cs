@@ -41,7 +41,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Fact]
     public void A_list_that_is_moved_and_flushed_before_either_commits_causes_no_eviction() =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 500529 }).Evictions > 0);
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 500529, SharesSyncs = false }).Evictions > 0);
 
     [Fact]
     public void The_same_seed_gives_the_same_trace()
@@ -140,8 +140,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(total is { Parkings: > 0, ParkedShardsDoubted: > 0 }, total.ToString());
     }
 
-    /// <summary>Other elections would give these seeds other histories, without the case that each stands for.</summary>
-    private static Coverage Replay(ulong seed) => SimulatedWorld.Run(new SimulationOptions { Seed = seed, ElectsEarly = false });
+    /// <summary>Other elections or syncs would give these seeds other histories, without the case that each stands for.</summary>
+    private static Coverage Replay(ulong seed) =>
+        SimulatedWorld.Run(new SimulationOptions { Seed = seed, ElectsEarly = false, SharesSyncs = false });
 
     private static ulong FingerprintOf(SimulationOptions options)
     {

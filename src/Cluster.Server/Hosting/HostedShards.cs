@@ -152,6 +152,7 @@ internal sealed class HostedShards : NodeShards
             RecoveryGeneration = _lineage.Generation,
             Environment = _storage.Environment,
             StateFile = _storage.State,
+            SharedWal = _storage.SharedWal,
             Initial = new VoterConfiguration(Lsn.None, [.. voters.Select(voter => new Member(voter, FirstIncarnation))], []),
             InitialIncarnation = voters.Contains(_storage.State.NodeId) ? FirstIncarnation : 0,
             StartsVacant = _storage.State.Find(shard) is null ? !voters.Contains(_storage.State.NodeId) : _vacated.Contains(shard),

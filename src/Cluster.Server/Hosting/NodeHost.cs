@@ -327,6 +327,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
             HasSuccessor = () => !_stopping,
         };
+        _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;
         return shards;

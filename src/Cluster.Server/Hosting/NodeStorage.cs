@@ -33,6 +33,7 @@ internal sealed class NodeStorage : IDisposable
         _votes = votes;
         Environment = environment;
         State = state;
+        SharedWal = new SharedWal(environment, folder, state, shard => Path.Combine(folder, ShardFolders.NameOf(shard)));
         Bootstrap = new BootstrapFile(environment.Files, folder);
         environment.Scrub?.Include(Path.Combine(folder, BootstrapFile.FileName), Bootstrap.RewriteIfDamaged);
     }
@@ -42,6 +43,8 @@ internal sealed class NodeStorage : IDisposable
     public StorageEnvironment Environment { get; }
 
     public NodeStateFile State { get; }
+
+    public SharedWal SharedWal { get; }
 
     public BootstrapFile Bootstrap { get; }
 
@@ -139,6 +142,7 @@ internal sealed class NodeStorage : IDisposable
         Environment.Space?.Dispose();
         _votes.Dispose();
         _writers.Dispose();
+        SharedWal.Dispose();
         _lock.Dispose();
     }
 }

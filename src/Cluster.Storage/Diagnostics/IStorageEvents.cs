@@ -20,8 +20,8 @@ public interface IStorageEvents
     void UnsyncedRecordsCopied(int shard, Lsn first, Lsn last);
 
     /// <summary>
-    /// Acknowledged records after <paramref name="last"/> may be lost: the fsync mode was weak and the machine rebooted without a clean
-    /// shutdown. Reported on every open until the replica has a new incarnation.
+    /// Acknowledged records after <paramref name="last"/> may be lost: the machine rebooted without a clean shutdown, and the fsync
+    /// mode was weak or the shared WAL is damaged. Reported on every open until the replica has a new incarnation.
     /// </summary>
     void AcknowledgedMayBeMissing(int shard, string folder, Lsn last)
     {
@@ -46,6 +46,11 @@ public interface IStorageEvents
     /// A snapshot or stream exceeded its log retention limit. The pinned records may be released; their reader needs a snapshot.
     /// </summary>
     void LogPinRevoked(int shard, Lsn after, long bytesHeld)
+    {
+    }
+
+    /// <summary>A file of the shared WAL could not be written or deleted. For a while, the logs of its lane sync themselves.</summary>
+    void SharedWalFailed(Exception cause)
     {
     }
 

@@ -49,6 +49,7 @@ public sealed class ShardLog
         try
         {
             var recovery = opening.Run(replay);
+            options.SharedWal?.Opened(options.Shard);
             var log = new ShardLog(options, opening, recovery);
             if (options.NodeState?.IsPoisoned(options.Shard) == true)
                 options.NodeState.SavePoisoned(options.Shard, poisoned: false, static _ => { });
@@ -104,7 +105,7 @@ public sealed class ShardLog
     /// <summary>Everything up to here may be acknowledged. Any thread.</summary>
     public Lsn FlushedLsn => _writer.Flushed;
 
-    /// <summary>Everything up to here was synced by this process. Equal to FlushedLsn under fsync = always. Any thread.</summary>
+    /// <summary>Everything up to here is synced in the log's own files, which may trail a shared sync. Any thread.</summary>
     // Sealing a segment mid-round syncs records that are reported as flushed only when the round ends.
     public Lsn SyncedLsn => Lsn.Min(_writer.Synced, _writer.Flushed);
 
@@ -318,7 +319,7 @@ public sealed class ShardLog
     public void ReleaseBelow(Lsn floor, Action<Exception?> done, bool atOnce = false) => _writer.Enqueue(new LogCommand(
         atOnce ? CommandTime.AtOnce : CommandTime.InOrder, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, () =>
     {
-        // With a weak fsync mode, the records that supersede the released ones may not be synced yet.
+        // The records that supersede the released ones may not be synced yet.
         if (!atOnce)
             _writer.SyncAll();
         while (_segments.Current is [{ IsSealed: true } oldest, { IsSealed: true }, ..] segments && oldest.Last < floor

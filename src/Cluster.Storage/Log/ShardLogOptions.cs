@@ -32,6 +32,9 @@ public sealed record ShardLogOptions
     /// </summary>
     public NodeStateFile? NodeState { get; init; }
 
+    /// <summary>Null: the log shares no syncs. Its opening then looks for a shared WAL beside the folder.</summary>
+    internal SharedWal? SharedWal { get; init; }
+
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>The memory for recent records. Unflushed records are kept even beyond this limit.</summary>

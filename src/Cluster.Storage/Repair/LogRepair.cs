@@ -55,6 +55,9 @@ public static class LogRepair
             return new LogRepairReport(before.Last, Lsn.None, Lsn.None, null, StateRebuilt: false, Counts: !before.IsDoubtful);
 
         cancellation.ThrowIfCancellationRequested();
+        // The verification has counted these entries, and a truncation would void them.
+        if (before.Synced is not null)
+            SharedReplay.Find(files, folder, ShardStateFile.Peek(files, folder)).Apply(environment, folder);
         var copy = Copy(environment, folder, damage);
         if (rebuild)
         {

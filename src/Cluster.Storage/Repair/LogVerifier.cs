@@ -20,6 +20,7 @@ public sealed class LogVerifier
     private readonly List<VerifiedSegment> _segments = [];
     private SegmentHeader? _identity;
     private ShardManifest? _manifest;
+    private SharedReplay _shared = SharedReplay.None;
     private bool _isOfPlugin;
     private bool _joins = true;
     private Lsn _last;
@@ -60,6 +61,7 @@ public sealed class LogVerifier
             try
             {
                 state = ShardStateFile.Peek(_files, _folder);
+                _shared = SharedReplay.Find(_files, _folder, state.Value);
             }
             catch (StateFileException error)
             {
@@ -153,13 +155,13 @@ public sealed class LogVerifier
     {
         foreach (var name in names)
         {
-            using var file = _files.Open(Path.Combine(_folder, name.ToString()), FileOpening.Read);
+            using var file = _shared.Open(_files, _folder, name);
             _bytesTotal += file.Length;
         }
 
         for (var i = 0; i < names.Count; i++)
         {
-            using var file = _files.Open(Path.Combine(_folder, names[i].ToString()), FileOpening.Read);
+            using var file = _shared.Open(_files, _folder, names[i]);
             if (i > 0 && names[i].First != _last.Next)
                 return Damaged(names, i, file, null, _last.Next, 0,
                     $"a segment begins with LSN {names[i].First}, expected {_last.Next}", synced);
@@ -261,7 +263,7 @@ public sealed class LogVerifier
     /// <summary>Finds the last LSN of a segment whose name does not include it.</summary>
     private Lsn LastOf(SegmentName name)
     {
-        using var file = _files.Open(Path.Combine(_folder, name.ToString()), FileOpening.Read);
+        using var file = _shared.Open(_files, _folder, name);
         Span<byte> bytes = stackalloc byte[SegmentHeader.Bytes];
         if (file.Read(0, bytes) < bytes.Length || !SegmentHeader.TryRead(bytes, out var header))
             return Lsn.None;

@@ -7,6 +7,7 @@ using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 
@@ -29,6 +30,15 @@ internal sealed class BugInjector(SimulationOptions options)
         bool isLarge = client.Batch.ArgumentBytes >= DrawnSettings.LargeBatchBytes;
         if (_bug == SeamBug.LargeWriteOvertaken && isLarge)
             client.Lane = client;
+    }
+
+    public void Starting(SimulatedNode node)
+    {
+        const string Folder = $"{SimulatedDisk.Folder}/{SharedWal.FolderName}";
+        if (_bug != SeamBug.SharedWalDeletedEarly || !node.Disk.Files.FolderExists(Folder))
+            return;
+        foreach (string name in node.Disk.Files.ListFiles(Folder))
+            node.Disk.Files.Delete($"{Folder}/{name}");
     }
 
     public ReplicaStart Starting(SimulatedReplica replica, ReplicaStart start)

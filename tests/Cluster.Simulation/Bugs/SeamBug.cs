@@ -112,4 +112,7 @@ internal enum SeamBug : byte
 
     /// <summary>Reads: a connection returns what it has read on a leader, without a lease or a round trip.</summary>
     DirectReadUnconfirmed,
+
+    /// <summary>Shared WAL: a start deletes its files before the shards have opened.</summary>
+    SharedWalDeletedEarly,
 }

@@ -7,6 +7,12 @@ namespace Cluster.Simulation.Faults;
 // Faults of processes, machines and disks.
 internal sealed partial class FaultPlan
 {
+    private static readonly string[] SharedSteps =
+    [
+        "shared.created", "shared.reused", "shared.begun", "shared.written", "shared.synced", "shared.finished", "shared.ticket-saved",
+        "shared.paying", "shared.paid", "shared.replayed",
+    ];
+
     public void Crash(SimulatedNode node)
     {
         world.Coverage.Crashes++;
@@ -20,6 +26,12 @@ internal sealed partial class FaultPlan
         if (Sometimes(0.1))
             node.Disk.OperationsUntilCrash = (int)random.Between(1, 40);
         node.Disk.FailsNextSync |= Sometimes(0.03);
+    }
+
+    private void CutPowerInSharedSync()
+    {
+        if (Victim() is { Disk.PowerFailsAt: null } node)
+            node.Disk.PowerFailsAt = random.Pick(SharedSteps);
     }
 
     private void CrashAll()

@@ -84,6 +84,8 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
             PlanClockFault();
         }
 
+        for (int i = 0; world.Settings.SharesSyncs && i < 2; i++)
+            Later(random.Between(0, duration), CutPowerInSharedSync);
         Later(random.Between(0, 2_000_000), () => Repeat(Strike));
     }
 

@@ -17,7 +17,7 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
     public DiskThreads(SimulatedWorld world, NodeProcess process)
     {
         (_world, _process) = (world, process);
-        _lanes = [new Lane(this), new Lane(this)];
+        _lanes = world.Settings.SharesSyncs && process.Node.Index % 3 != 2 ? [new Lane(this)] : [new Lane(this), new Lane(this)];
         (_background, _housekeeping) = (new Lane(this), new Lane(this));
     }
 

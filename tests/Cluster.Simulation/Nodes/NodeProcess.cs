@@ -36,7 +36,9 @@ internal sealed class NodeProcess
         var scrub = world.Settings.DamagesFiles ? new Scrub(node.Clock, 1 << 20, TimeSpan.FromSeconds(3)) : null;
         var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache, Scrub = scrub };
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
-        _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment)));
+        world.Bugs?.Starting(node);
+        var wal = world.Settings.SharesSyncs ? NewSharedWal(environment) : null;
+        _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment) with { SharedWal = wal }));
         Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);
         _directory = new ShardDirectory(world.DataShards);
         _directory.Shares.Limit = world.Settings.Limit;
@@ -178,6 +180,16 @@ internal sealed class NodeProcess
             _world.Clocks.ReportedWrong(Node);
         _ticker.WakeAll();
     }
+
+    /// <summary>Few shards are seldom in one round, so most nodes use the files for a single log too.</summary>
+    private SharedWal NewSharedWal(StorageEnvironment environment) =>
+        new(environment, SimulatedDisk.Folder, StateFile, SimulatedDisk.FolderOf)
+        {
+            IsAllowed = static () => true,
+            FileBytes = 1 << (int)_world.Random.Between(9, 13),
+            FilesMax = (int)_world.Random.Between(2, 8),
+            LogsMin = _world.Random.Chance(0.7) ? 1 : 2,
+        };
 
     private LocalShardOptions OptionsOf(ShardGroup shard, StorageEnvironment environment) => new()
     {

@@ -8,7 +8,7 @@ using Cluster.TestSupport.Storage;
 namespace Cluster.Simulation.Nodes;
 
 /// <summary>A node's files, and the speed and faults of the disk that holds them.</summary>
-internal sealed class SimulatedDisk
+internal sealed class SimulatedDisk : ICrashPoints
 {
     public const string Folder = "/node";
 
@@ -18,6 +18,7 @@ internal sealed class SimulatedDisk
     private readonly SimulationRandom _random;
     private SimulatedFileLayer? _afterCrash;
     private int _boots = 1;
+    private bool _isWorking;
 
     public SimulatedDisk(SimulatedWorld world, SimulationRandom random, Guid node)
     {
@@ -42,16 +43,21 @@ internal sealed class SimulatedDisk
     /// <summary>The process crashes at that file operation from now. 0: never.</summary>
     public int OperationsUntilCrash { get; set; }
 
+    /// <summary>The power fails when the shared WAL next reaches this step.</summary>
+    public string? PowerFailsAt { get; set; }
+
     /// <summary>The files are frozen as the crash left them. The running call finishes on a copy that is discarded.</summary>
     public bool HasCrashed => _afterCrash is not null;
 
-    public static string FolderOf(ShardGroup shard) => $"{Folder}/shard-{ShardId.TextOf(shard.Id)}";
+    public static string FolderOf(ShardGroup shard) => FolderOf(shard.Id);
+
+    public static string FolderOf(int shard) => $"{Folder}/shard-{ShardId.TextOf(shard)}";
 
     public long NextAccessMicros() =>
         50 + Math.Min(_random.Around(SyncMicros * Slowness), 4_000_000) + Math.Max(0, HangsUntil - _world.Loop.Now);
 
     public StorageEnvironment Environment(IStorageScheduler scheduler, TimeProvider time) =>
-        new() { Files = Files, Scheduler = scheduler, Time = time, RandomId = _random.Next, BootId = BootId };
+        new() { Files = Files, Scheduler = scheduler, Time = time, RandomId = _random.Next, BootId = BootId, CrashPoints = this };
 
     /// <summary>For tools that run while the node is down.</summary>
     public StorageEnvironment Offline() => Environment(new ImmediateScheduler(), new NodeClock(_world.Loop, _random));
@@ -60,8 +66,18 @@ internal sealed class SimulatedDisk
     public void WithFaults<T>(T state, Action<T> work)
     {
         Files.Fault = FailsNextSync || OperationsUntilCrash > 0 ? Inject : null;
+        _isWorking = true;
         work(state);
-        Files.Fault = null;
+        (Files.Fault, _isWorking) = (null, false);
+    }
+
+    public void Reached(string name)
+    {
+        if (name != PowerFailsAt || !_isWorking || HasCrashed)
+            return;
+        _world.Trace($"the power fails at {name}");
+        _world.Coverage.CountPowerLossAt(name);
+        (_afterCrash, PowerFailsAt) = (LosePower(), null);
     }
 
     public void Crash()
@@ -70,7 +86,7 @@ internal sealed class SimulatedDisk
         _afterCrash = null;
     }
 
-    public void Heal() => (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash) = (1, 0, false, 0);
+    public void Heal() => (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt) = (1, 0, false, 0, null);
 
     private SimulatedFileLayer LosePower()
     {
@@ -80,7 +96,7 @@ internal sealed class SimulatedDisk
 
     private StorageFailedException? Inject(FileOperation operation)
     {
-        if (operation.Name != "read" && OperationsUntilCrash > 0 && --OperationsUntilCrash == 0)
+        if (operation.Name != "read" && OperationsUntilCrash > 0 && --OperationsUntilCrash == 0 && !HasCrashed)
         {
             _world.Trace($"crash before {operation.Name} {operation.Path}");
             _afterCrash = _random.Chance(0.5) ? LosePower() : Files.Fork();

@@ -41,6 +41,10 @@ internal sealed class Coverage
     public long SlowDisks, HungDisks, SyncFailures, WorkersBusy, FoldersLost;
     public long BitsFlipped, BlocksZeroed, RepairAnswers, LiveValueAnswers, RecordsWanted, DamagedFoldersGivenUp;
 
+    // Power losses at the steps of the shared WAL.
+    public long PowerAtCreated, PowerAtReused, PowerAtBegun, PowerAtWritten, PowerAtSynced, PowerAtFinished, PowerAtTicket;
+    public long PowerAtPaying, PowerAtPaid, PowerAtReplayed;
+
     // Leadership and membership.
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
     public long ConfigurationChanges, ConfigurationsCommitted, ReplicasDeleted, StrangersRejected, Parkings, ParkedShardsDoubted;
@@ -129,6 +133,21 @@ internal sealed class Coverage
             _ => 0,
         },
         _ => 0,
+    };
+
+    public void CountPowerLossAt(string step) => _ = step switch
+    {
+        "shared.created" => PowerAtCreated++,
+        "shared.reused" => PowerAtReused++,
+        "shared.begun" => PowerAtBegun++,
+        "shared.written" => PowerAtWritten++,
+        "shared.synced" => PowerAtSynced++,
+        "shared.finished" => PowerAtFinished++,
+        "shared.ticket-saved" => PowerAtTicket++,
+        "shared.paying" => PowerAtPaying++,
+        "shared.paid" => PowerAtPaid++,
+        "shared.replayed" => PowerAtReplayed++,
+        _ => throw new ArgumentOutOfRangeException(nameof(step), step, null),
     };
 
     /// <summary>Counts an acknowledged batch.</summary>

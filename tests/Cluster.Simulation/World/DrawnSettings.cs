@@ -31,6 +31,7 @@ internal sealed class DrawnSettings
         (_random, _coreBug) = (random, options.CoreBug);
         bool isWild = options.Scenario == Scenario.AllFaults;
         _electsEarly = options.ElectsEarly;
+        SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
         _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
@@ -80,6 +81,8 @@ internal sealed class DrawnSettings
     public bool Parks { get; }
 
     public bool DamagesFiles { get; }
+
+    public bool SharesSyncs { get; }
 
     public long WalKeepBytes { get; }
 

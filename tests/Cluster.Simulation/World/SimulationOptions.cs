@@ -35,6 +35,9 @@ internal sealed record SimulationOptions
     /// <summary>Off, elections are those of 0.2.0: no connection that closes releases a voter, and no voter has a head start.</summary>
     public bool ElectsEarly { get; init; } = true;
 
+    /// <summary>The logs of a node share their syncs. Null: in seven of eight seeds.</summary>
+    public bool? SharesSyncs { get; init; }
+
     /// <summary>Data shards. The meta shard is not counted.</summary>
     public int? Shards { get; init; }
 

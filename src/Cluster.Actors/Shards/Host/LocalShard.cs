@@ -306,6 +306,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
                 // A known shard without a folder has lost data. It must not start as an empty voter (R9).
                 CreateIfMissing = isNew || _createEmpty,
                 NodeState = options.StateFile,
+                SharedWal = options.SharedWal,
                 SegmentBytes = options.SegmentBytes,
                 BufferBytes = options.BufferBytes,
                 Fsync = options.Fsync,

@@ -46,6 +46,9 @@ public sealed record LocalShardOptions
     /// <summary>Log kept for unreachable replicas and for snapshots in progress. A replica that needs older records must resync.</summary>
     public long WalKeepBytes { get; init; } = 1L << 30;
 
+    /// <summary>Null: the shard syncs its log alone.</summary>
+    internal SharedWal? SharedWal { get; init; }
+
     /// <summary>Starts a step that blocks on the disk. Recovery reads whole segments, so other work must not wait behind it.</summary>
     internal Action<Action> RunBlocking { get; init; } = Openers.Post;
 

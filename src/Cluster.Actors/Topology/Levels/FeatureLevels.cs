@@ -26,6 +26,6 @@ public static class FeatureLevels
     public const int EndBuffers = 6;
 
     /// <summary>Nodes ask each other over their links, also for the repair of damaged files. Shards may hold journals.</summary>
-    /// <remarks>It also brings the databases other than 0.</remarks>
+    /// <remarks>It also brings the databases other than 0, and the shared WAL.</remarks>
     public const int PeerRequests = 7;
 }

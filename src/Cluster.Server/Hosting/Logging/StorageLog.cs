@@ -51,9 +51,13 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
             + "they could not be saved ({Reason})",
             ShardId.TextOf(shard), keep.Value + 1, last.Value, folder, reason);
 
+    public void SharedWalFailed(Exception cause) =>
+        log.LogWarning("the shared WAL has failed, so each shard syncs its own log for a while: {Cause}", cause.Message);
+
     public void AcknowledgedMayBeMissing(int shard, string folder, Lsn last) =>
         log.LogError(
-            "shard {Shard}: {Folder} was repaired, or was written with fsync = interval or os and the machine went down: "
+            "shard {Shard}: {Folder} was repaired, or was written with fsync = interval or os and the machine went down, "
+            + "or the shared WAL was damaged or missing after that: "
             + "this replica may have lost acknowledged writes after LSN {Lsn}. "
             + "It does not vote or count toward a quorum until a leader readmits it. A sole voter continues with the data it has. "
             + "If no majority of intact replicas remains, run `cluster repair --shard {Argument} --accept-loss` "

@@ -21,6 +21,9 @@ internal readonly record struct ShardFolderState(
     public const int Bytes = 128;
     public const ushort Version = 1;
 
+    /// <summary>If not 0, the shared WAL's entries with this ticket belong to the log (<see cref="SharedReplay"/>).</summary>
+    public ulong Ticket { get; init; }
+
     /// <summary>
     /// Whether a process with this boot id must assume that acknowledged records are missing. That is so if the state is already marked, or
     /// if the fsync mode was weak and the machine rebooted without a clean close.
@@ -47,6 +50,7 @@ internal readonly record struct ShardFolderState(
         MemoryMarshal.Write(target[40..], BootId);
         BinaryPrimitives.WriteInt64LittleEndian(target[56..], Synced.Value);
         BinaryPrimitives.WriteInt64LittleEndian(target[64..], Commit.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[72..], Ticket);
         ChecksummedBlock.Seal(target, Magic);
     }
 
@@ -66,7 +70,10 @@ internal readonly record struct ShardFolderState(
             (source[11] & CleanFlag) != 0,
             (source[11] & DoubtFlag) != 0,
             new Lsn(BinaryPrimitives.ReadInt64LittleEndian(source[56..])),
-            new Lsn(BinaryPrimitives.ReadInt64LittleEndian(source[64..])));
+            new Lsn(BinaryPrimitives.ReadInt64LittleEndian(source[64..])))
+        {
+            Ticket = BinaryPrimitives.ReadUInt64LittleEndian(source[72..]),
+        };
         return true;
     }
 }

@@ -3,8 +3,8 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Recovers a shard folder, or creates it atomically. Completes an interrupted truncation, reads every batch, truncates a torn tail or
-/// rejects corruption (S2), and syncs the result. Used once, on the opening thread.
+/// Recovers a shard folder, or creates it atomically. Completes an interrupted truncation, replays the shared WAL, reads every batch,
+/// truncates a torn tail or rejects corruption (S2), and syncs the result. Used once, on the opening thread.
 /// </summary>
 internal sealed class LogOpener(ShardLogOptions options) : IDisposable
 {
@@ -43,6 +43,8 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
         options.Environment.WithReserve(
             forState: true, () => TruncationIntent.Finish(_files, _folder, State, options.Environment.CrashPoints));
         ShardFolder.DeleteTemporaryFiles(options);
+        var shared = SharedReplay.Find(_files, _folder, _state.Current, options.SharedWal);
+        shared.Apply(options.Environment, _folder);
         _synced = _state.Current.Synced;
         if (replay.Begin(_watch) is { } floor)
             BeginAt(floor);
@@ -58,7 +60,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             Active = copy;
         }
 
-        var recovery = Settle(created);
+        var recovery = Settle(created, mayLackShared: !shared.IsWhole && MayHaveLostPages(_state.Current));
         _watch.Report(OpeningPhase.Open);
         return recovery;
     }
@@ -77,6 +79,10 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
     private bool MayHaveUnsyncedPages(in ShardFolderState state) =>
         options.NodeState?.IsPoisoned(options.Shard) == true
         || (!state.ClosedCleanly && state.MayBeOfBoot(options.Environment.BootId));
+
+    /// <summary>Whether something that an earlier opening wrote and did not sync may be gone.</summary>
+    private bool MayHaveLostPages(in ShardFolderState state) =>
+        options.NodeState?.IsPoisoned(options.Shard) == true || state.BootId != options.Environment.BootId || state.BootId == Guid.Empty;
 
     /// <summary>A log without segments continues from the floor.</summary>
     private void BeginAt(LogFloor floor)
@@ -360,10 +366,10 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
         segment.IsSealed = true;
     }
 
-    private LogRecoveryResult Settle(bool created)
+    private LogRecoveryResult Settle(bool created, bool mayLackShared)
     {
         var state = State.Current;
-        var doubtful = state.IsDoubtfulAfter(options.Environment.BootId);
+        var doubtful = mayLackShared || state.IsDoubtfulAfter(options.Environment.BootId);
 
         // Nothing counts as flushed until this process has synced it: an earlier one may have died between write and sync.
         Active?.File!.Sync();
@@ -377,6 +383,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             Doubtful = doubtful,
             Synced = Last,
             Commit = commit,
+            Ticket = 0,
         });
         options.Environment.CrashPoints.Reached("open.settled");
         if (doubtful)

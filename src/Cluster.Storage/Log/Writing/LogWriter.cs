@@ -7,7 +7,8 @@ namespace Cluster.Storage.Log;
 /// and syncs. Members run on the log's lane unless stated otherwise.
 /// Invariants:
 /// I1 Nothing is written to a segment until its predecessor is synced and renamed (S1).
-/// I2 Flushed advances only after a successful sync (fsync = always) or write (interval, os).
+/// I2 Flushed advances only after a successful sync (fsync = always) or write (interval, os). The sync may be the lane's shared one, if
+///   the stored state leads an opening to its entries. Synced always refers to the log's own files.
 /// I3 After a failed sync nothing is written or synced again. The log is poisoned until it is reopened.
 /// I4 A write that fails with a transient error (full, read-only, no descriptors) is retried. Everything before it was synced, so waiting
 ///   loses nothing. Client writes are rejected meanwhile, which bounds the backlog.
@@ -29,6 +30,9 @@ internal sealed class LogWriter : IStorageParticipant
     private readonly ShardStateFile _state;
     private readonly LogCommands _commands = new();
     private readonly List<WalBatch> _taken = [];
+    private readonly SharedSync? _shared;
+    private readonly SharedSync.Member? _member;
+    private bool _hasStoredTicket;
     private long _written;
     private long _flushed;
     private long _synced;
@@ -63,6 +67,10 @@ internal sealed class LogWriter : IStorageParticipant
         foreach (var segment in segments.Current)
             _sealed = segment.IsSealed ? segment.Last.Value : _sealed;
         Lane = _environment.Scheduler.Assign();
+        if (options is not { Fsync: FsyncMode.Always, SharedWal: { } wal })
+            return;
+        _shared = wal.Of(Lane);
+        _member = new SharedSync.Member(this, options.Shard, ticket: _environment.RandomId() | 1);
     }
 
     public IStorageLane Lane { get; }
@@ -72,6 +80,9 @@ internal sealed class LogWriter : IStorageParticipant
 
     /// <summary>Any thread.</summary>
     public Lsn Synced => new(Volatile.Read(ref _synced));
+
+    /// <summary>A power loss takes nothing up to here. Lane only.</summary>
+    public Lsn Durable => new(_member is null ? _synced : Math.Max(_synced, _flushed));
 
     /// <summary>Any thread.</summary>
     public Lsn Commit => new(Volatile.Read(ref _commit));
@@ -146,7 +157,8 @@ internal sealed class LogWriter : IStorageParticipant
             try
             {
                 SyncWritten();
-                SaveStateIfDue();
+                if (_failure is null)
+                    SaveStateIfDue();
             }
             catch (Exception error)
             {
@@ -157,17 +169,37 @@ internal sealed class LogWriter : IStorageParticipant
         RunCommands();
     }
 
-    /// <summary>The segment writer has written everything up to this LSN.</summary>
-    internal void NoteWritten(Lsn through) => _written = through.Value;
+    /// <summary>The segment writer has written everything up to this LSN, the last of it at that offset of the active segment.</summary>
+    internal void NoteWritten(Lsn through, long offset, ReadOnlySpan<IoRange> bytes)
+    {
+        if (_written == Durable.Value)
+            _shared?.Offer(_member!, _segmentWriter.Active!.Header.SegmentId, offset, bytes, through);
+        _written = through.Value;
+    }
+
+    /// <summary>Syncs the segment, so that the log no longer needs its entries in the shared WAL. Never throws.</summary>
+    internal void Pay()
+    {
+        try
+        {
+            SyncAll();
+            SaveStateIfDue();
+        }
+        catch (Exception error)
+        {
+            Poison(error);
+        }
+    }
 
     /// <summary>Recycles a batch that the segment writer has finished with.</summary>
     internal void Return(WalBatch batch) => _queue.Return(batch);
 
-    /// <summary>A sync covered everything up to here.</summary>
+    /// <summary>A sync covered everything that is written, which ends here.</summary>
     internal void NoteSynced(Lsn through)
     {
         _lastSync = _environment.Time.GetTimestamp();
         Volatile.Write(ref _synced, Math.Max(_synced, through.Value));
+        _shared?.Paid(_member!);
     }
 
     internal void NoteSealed(Lsn last) => Volatile.Write(ref _sealed, last.Value);
@@ -184,6 +216,7 @@ internal sealed class LogWriter : IStorageParticipant
             Doubtful = doubtful ?? _state.Current.Doubtful,
             Synced = Synced,
             Commit = Lsn.Min(Commit, Synced),
+            Ticket = clean ? 0 : _state.Current.Ticket,
         });
         _lastStateSave = _environment.Time.GetTimestamp();
     }
@@ -212,13 +245,18 @@ internal sealed class LogWriter : IStorageParticipant
         SaveState();
     }
 
-    internal void MarkClosed() => Volatile.Write(ref _closed, true);
+    internal void MarkClosed()
+    {
+        Volatile.Write(ref _closed, true);
+        _shared?.Leave(_member!);
+    }
 
     internal void Poison(Exception cause)
     {
         if (_failure is not null)
             return;
         Volatile.Write(ref _failure, cause);
+        _shared?.Leave(_member!);
 
         // The mark matters only if recovery finds a clean close. After any other shutdown on this boot it copies the records anyway.
         _options.NodeState?.SavePoisoned(_options.Shard, poisoned: true, static _ => { });
@@ -240,14 +278,46 @@ internal sealed class LogWriter : IStorageParticipant
     {
         if (_written == _flushed && _written == _synced)
             return;
-        if (_options.Fsync == FsyncMode.Always || (_options.Fsync == FsyncMode.Interval && IsSyncDue()))
-        {
-            if (_written > _synced)
-                _segmentWriter.Sync();
-            NoteSynced(new Lsn(_written));
-        }
+        if (_member is not null)
+            SyncShared(_shared!, _member);
+        else if (_options.Fsync == FsyncMode.Always || (_options.Fsync == FsyncMode.Interval && IsSyncDue()))
+            SyncSegment();
+        if (_failure is null)
+            AdvanceFlushed();
+    }
 
-        AdvanceFlushed();
+    private void SyncSegment()
+    {
+        if (_written > _synced)
+            _segmentWriter.Sync();
+        NoteSynced(new Lsn(_written));
+    }
+
+    /// <summary>Entries count once the stored state has the ticket, and proves that the active segment's header is synced (I2).</summary>
+    private void SyncShared(SharedSync shared, SharedSync.Member member)
+    {
+        if (_written == _flushed)
+            return;
+        shared.Sync();
+        var isCovered = member.Covered == Written;
+        if (_failure is not null || (isCovered && _hasStoredTicket && _state.Current.Synced >= _segmentWriter.Active!.First))
+            return;
+        SyncSegment();
+        if (!isCovered)
+            return;
+        try
+        {
+            // The ticket goes into both copies, because either may be the only valid one.
+            if (!_hasStoredTicket)
+                _state.Save(_state.Current with { Ticket = member.Ticket });
+            _environment.CrashPoints.Reached("shared.ticket-saved");
+            SaveState();
+            _hasStoredTicket = true;
+        }
+        catch (StorageFailedException error) when (error.IsTransient)
+        {
+            // The log goes on syncing itself, and tries again in its next shared round.
+        }
     }
 
     private bool IsSyncDue() => IsDue(ref _syncArmed, _lastSync, _options.FsyncInterval);

@@ -16,13 +16,15 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
     /// </summary>
     private const int ZeroStepBytes = 256 << 10;
 
-    private static readonly nint Zeros = (nint)NativeMemory.AllocZeroed(ZeroStepBytes);
+    private static readonly nint ZeroBlock = (nint)NativeMemory.AllocZeroed(ZeroStepBytes);
 
     private readonly StorageEnvironment _environment = options.Environment;
     private readonly List<IoRange> _ranges = [];
     private Segment? _active = active;
     private long _fileBytes = active?.File?.Length ?? 0;
     private bool _dirty;
+
+    public static ReadOnlySpan<byte> Zeros => new((void*)ZeroBlock, ZeroStepBytes);
 
     public Segment? Active => _active;
 
@@ -152,7 +154,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
                 First = batch.First,
                 Count = batch.Count,
                 Commit = Lsn.Min(log.Commit, batch.Last),
-                SyncedThrough = log.Synced,
+                SyncedThrough = log.Durable,
                 Digest = batch.Digest,
             }.Write(bytes);
             var address = (nint)batch.Chunk.Address + batch.Start;
@@ -167,11 +169,12 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         var last = batches[^1];
         var end = last.FileOffset + last.Length;
         var fileEnd = Math.Max(_fileBytes, end);
+        var batchRanges = _ranges.Count;
         if (end > _fileBytes && end - start < ZeroStepBytes / 2 && _environment.Space?.Shortage is null)
         {
             var zeros = (int)Math.Min(ZeroStepBytes - (end % ZeroStepBytes), Math.Max(0, options.SegmentBytes - end));
             if (zeros > 0)
-                _ranges.Add(new IoRange(Zeros, zeros));
+                _ranges.Add(new IoRange(ZeroBlock, zeros));
             fileEnd = end + zeros;
         }
 
@@ -180,7 +183,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         _fileBytes = fileEnd;
         foreach (var batch in batches)
             segment.Written(batch.First, batch.Last, batch.FileOffset, batch.Chunk.Span(batch.Start, batch.Length), batch.DigestBefore);
-        log.NoteWritten(last.Last);
+        log.NoteWritten(last.Last, start, CollectionsMarshal.AsSpan(_ranges)[..batchRanges]);
         log.NoteBytes(recordBytes);
         _environment.CrashPoints.Reached("batch.written");
     }

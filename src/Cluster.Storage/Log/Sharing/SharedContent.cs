@@ -1,0 +1,30 @@
+using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
+
+namespace Cluster.Storage.Log;
+
+/// <summary>What a file of the shared WAL holds for each shard.</summary>
+/// <param name="IsWhole">False if entries that were synced may be missing.</param>
+internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsWhole)
+{
+    /// <summary>Blocks.</summary>
+    public static SharedContent Read(IFileLayer files, string path)
+    {
+        using var file = files.Open(path, FileOpening.Read);
+        var bytes = new byte[Math.Min(file.Length, SharedFile.BytesMax)];
+        var isReadable = true;
+        try
+        {
+            file.Read(0, bytes);
+        }
+        catch (StorageFailedException error) when (error.Failure == StorageFailure.Io)
+        {
+            isReadable = false;
+            new ZeroFilledFile(file).Read(0, bytes);
+        }
+
+        var entries = new List<SharedEntry>();
+        var isWhole = SharedFormat.Read(bytes, entries);
+        return new SharedContent(entries.ToLookup(static entry => entry.Shard), isWhole && isReadable);
+    }
+}

@@ -1,0 +1,172 @@
+using Cluster.Storage.Files;
+using Cluster.Storage.State;
+
+namespace Cluster.Storage.Log;
+
+/// <summary>
+/// The shared WAL of a node: a second copy of small writes to its shards' logs, so that one sync makes all of them durable (S40).
+/// Each lane fills files of its own (<see cref="SharedSync"/>). This class keeps the files that a shard may need at its next opening:
+/// those of an earlier process, and those in which a failed log has entries. Any thread.
+/// Invariant: a file is deleted or used again only when every shard with entries in it has synced their segments, or has opened since.
+/// </summary>
+internal sealed class SharedWal : IDisposable
+{
+    public const string FolderName = "shared-wal";
+
+    private const string Suffix = ".wal";
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<IStorageLane, SharedSync> _lanes = [];
+    private readonly Dictionary<string, KeptFile> _kept = [];
+    private readonly StorageEnvironment _environment;
+    private readonly string _folder;
+
+    /// <summary>The shards that have not opened since the folder was found missing.</summary>
+    private readonly HashSet<int> _withoutFolder = [];
+
+    /// <summary>Blocks.</summary>
+    /// <param name="folderOf">The folder of a shard.</param>
+    public SharedWal(StorageEnvironment environment, string dataFolder, NodeStateFile state, Func<int, string> folderOf)
+    {
+        _environment = environment;
+        _folder = Path.Combine(dataFolder, FolderName);
+        // The folder of a replica that still counts may have been moved away, and may come back.
+        var shards = state.Shards.Where(shard => state.Find(shard)?.Incarnation > 0 || environment.Files.FolderExists(folderOf(shard)));
+        if (List(environment.Files, dataFolder) is not { } paths)
+        {
+            _withoutFolder.UnionWith(shards);
+            return;
+        }
+
+        int[] waiting = [.. shards];
+        foreach (var path in paths)
+            _kept.Add(path, new KeptFile([.. waiting]));
+    }
+
+    /// <summary>False while the cluster may go back to a release that would not read these files.</summary>
+    public Func<bool> IsAllowed { get; set; } = static () => false;
+
+    /// <summary>A lane begins another file when one has this size.</summary>
+    public int FileBytes { get; init; } = 4 << 20;
+
+    /// <summary>The most files in use per lane. The next opening reads them into memory.</summary>
+    public int FilesMax { get; init; } = Math.Max(2, MemoryBudget.Scale(16));
+
+    /// <summary>With 1, a log that is alone in its round uses the files too. That saves no sync, but serves tests.</summary>
+    public int LogsMin { get; init; } = 2;
+
+    /// <summary>Reads the files as a tool must, while no node runs. Null if their folder is missing. Blocks.</summary>
+    public static List<SharedContent>? ReadAll(IFileLayer files, string dataFolder) =>
+        List(files, dataFolder)?.ConvertAll(path => SharedContent.Read(files, path));
+
+    /// <summary>The files that may have entries of a shard that is not open. Null if their folder was missing. Blocks.</summary>
+    public List<SharedContent>? Read(int shard)
+    {
+        KeyValuePair<string, KeptFile>[] needed;
+        lock (_gate)
+        {
+            if (_withoutFolder.Contains(shard))
+                return null;
+            needed = [.. _kept.Where(kept => kept.Value.Shards.Contains(shard))];
+        }
+
+        return [.. needed.Select(kept => kept.Value.Read(_environment.Files, kept.Key))];
+    }
+
+    /// <summary>The shard's segments are synced, and its state has no ticket. Its entries are void. Blocks.</summary>
+    public void Opened(int shard)
+    {
+        List<string> unused = [];
+        lock (_gate)
+        {
+            _withoutFolder.Remove(shard);
+            foreach (var (path, kept) in _kept)
+            {
+                kept.Shards.Remove(shard);
+                if (kept.Shards.Count == 0 && _kept.Remove(path) && !kept.IsOfLane)
+                    unused.Add(path);
+            }
+        }
+
+        unused.ForEach(Delete);
+    }
+
+    public SharedSync Of(IStorageLane lane)
+    {
+        lock (_gate)
+            return _lanes.TryGetValue(lane, out var sync) ? sync : _lanes[lane] = new SharedSync(this, _environment, lane);
+    }
+
+    /// <summary>Call after the lanes have stopped.</summary>
+    public void Dispose()
+    {
+        foreach (var sync in _lanes.Values)
+            sync.Dispose();
+    }
+
+    internal SharedFile NewFile()
+    {
+        DurableFolder.Ensure(_environment.Files, _folder);
+        return new SharedFile(_environment, Path.Combine(_folder, FormattableString.Invariant($"{_environment.RandomId():x16}{Suffix}")));
+    }
+
+    /// <summary>Keeps a lane's file until the shard has opened again. The lane adds no entries to it.</summary>
+    internal void Keep(string path, int shard)
+    {
+        lock (_gate)
+        {
+            if (!_kept.TryAdd(path, new KeptFile([shard]) { IsOfLane = true }))
+                _kept[path].Shards.Add(shard);
+        }
+    }
+
+    /// <summary>For a lane whose logs no longer need the file. If true, it is no longer the lane's.</summary>
+    internal bool TakesOver(string path)
+    {
+        lock (_gate)
+        {
+            if (!_kept.TryGetValue(path, out var kept))
+                return false;
+            kept.IsOfLane = false;
+            return true;
+        }
+    }
+
+    internal void Delete(string path)
+    {
+        try
+        {
+            _environment.Files.Delete(path);
+        }
+        catch (StorageFailedException error)
+        {
+            // Its entries are in synced segments, and the next start deletes it.
+            _environment.Events.SharedWalFailed(error);
+        }
+    }
+
+    private static List<string>? List(IFileLayer files, string dataFolder)
+    {
+        var folder = Path.Combine(dataFolder, FolderName);
+        if (!files.FolderExists(folder))
+            return null;
+        var names = files.ListFiles(folder).Where(static name => name.EndsWith(Suffix, StringComparison.Ordinal));
+        return [.. names.Order(StringComparer.Ordinal).Select(name => Path.Combine(folder, name))];
+    }
+
+    private sealed class KeptFile(HashSet<int> shards)
+    {
+        private readonly Lock _reading = new();
+        private SharedContent? _content;
+
+        public HashSet<int> Shards => shards;
+
+        public bool IsOfLane { get; set; }
+
+        public SharedContent Read(IFileLayer files, string path)
+        {
+            lock (_reading)
+                return _content ??= SharedContent.Read(files, path);
+        }
+    }
+}

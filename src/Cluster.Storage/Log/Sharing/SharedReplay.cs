@@ -3,7 +3,7 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The entries of the shared WAL that a shard's open segment may lack (S40). They count only under the ticket in the shard's state, which
+/// The entries of the shared WAL that a shard's open segment may lack (S41). They count only under the ticket in the shard's state, which
 /// the next opening clears. A truncation seals the segment, which voids them too. So an entry never meets other bytes at its offset, and
 /// writing it again does no harm.
 /// </summary>

@@ -4,7 +4,7 @@ using Cluster.Storage.State;
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// The shared WAL of a node: a second copy of small writes to its shards' logs, so that one sync makes all of them durable (S40).
+/// The shared WAL of a node: a second copy of small writes to its shards' logs, so that one sync makes all of them durable (S41).
 /// Each lane fills files of its own (<see cref="SharedSync"/>). This class keeps the files that a shard may need at its next opening:
 /// those of an earlier process, and those in which a failed log has entries. Any thread.
 /// Invariant: a file is deleted or used again only when every shard with entries in it has synced their segments, or has opened since.

@@ -33,6 +33,8 @@ public class PlatformTests
         ["InodeMask"] = "STATX_INO",
         ["OwnerOffset"] = "offsetof(struct statx, stx_uid)",
         ["InodeOffset"] = "offsetof(struct statx, stx_ino)",
+        ["LinksOffset"] = "offsetof(struct statx, stx_nlink)",
+        ["SizeOffset"] = "offsetof(struct statx, stx_size)",
         ["DeviceOffset"] = "offsetof(struct statx, stx_dev_major)",
         ["Readable"] = "EPOLLIN",
         ["Writable"] = "EPOLLOUT",

@@ -255,6 +255,14 @@ internal sealed class BoundedFileLayer(IFileLayer files, int descriptorsMax) : I
             call.File.Truncate(length);
         }
 
+        public bool TryShrinkDeleted(long bytes)
+        {
+            if (TryUse() is not { } file)
+                return false;
+            using var call = new Call(this, file);
+            return file.TryShrinkDeleted(bytes);
+        }
+
         public void Allocate(long length)
         {
             using var call = Change();

@@ -45,6 +45,12 @@ public interface IDataFile : IDisposable
 
     void Truncate(long length);
 
+    /// <summary>
+    /// Frees the last bytes of a file that is deleted and open nowhere else. Reports no errors. Returns false, with nothing changed, for
+    /// any other file, for one that is no longer than that, or where the system cannot do it. Disposal frees the rest.
+    /// </summary>
+    bool TryShrinkDeleted(long bytes) => false;
+
     /// <summary>Reserves blocks up to that length and raises the file's length to it; the new bytes read as zero.</summary>
     void Allocate(long length);
 }

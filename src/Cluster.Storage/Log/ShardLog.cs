@@ -36,6 +36,7 @@ public sealed class ShardLog
         _appender.ContinueFrom(opening.Last, opening.LastTerm, opening.LastTimestamp, opening.Digest, opening.Terms, opening.Active);
         _firstWithoutSegment = opening.Last.Next.Value;
         Recovery = recovery;
+        Reclaimer = new FileReclaimer(options.Environment, () => Shortage is not null);
     }
 
     /// <summary>
@@ -68,6 +69,8 @@ public sealed class ShardLog
     public int Shard => _options.Shard;
 
     public LogRecoveryResult Recovery { get; }
+
+    internal FileReclaimer Reclaimer { get; }
 
     /// <summary>The oldest retained record; one past the last if there is none. Any thread.</summary>
     public Lsn FirstLsn => _segments.Current is [var oldest, ..] ? oldest.First : new Lsn(Volatile.Read(ref _firstWithoutSegment));
@@ -328,6 +331,7 @@ public sealed class ShardLog
             _options.Environment.Files.Delete(Path.Combine(_options.Folder, new SegmentName(oldest.First, oldest.Last).HintName));
             _options.Environment.Files.Delete(oldest.Path);
             _options.Environment.Files.SyncFolder(_options.Folder);
+            oldest.Reclaimer = Reclaimer;
             // On a full disk the writes wait for that space anyway.
             var closesLater = Stall is null && Shortage is null && oldest.TryAcquire();
             _segments.Remove(oldest);
@@ -420,6 +424,7 @@ public sealed class ShardLog
                 _writer.MarkClosed();
                 _writer.State.Dispose();
                 _segments.Clear();
+                Reclaimer.Close();
                 _buffer.Clear();
                 done(error);
                 return null;

@@ -13,7 +13,7 @@ public interface IStorageScheduler
     /// <summary>A lane for slow work that no commit waits for, such as merges. A participant's steps never run concurrently.</summary>
     IStorageLane AssignBackground();
 
-    /// <summary>Another such lane, for work that should not delay merges either: hints, and closing released segments.</summary>
+    /// <summary>Another such lane, for work that should not delay merges either: hints, and freeing deleted files.</summary>
     IStorageLane AssignHousekeeping() => AssignBackground();
 }
 

@@ -1,5 +1,6 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;
@@ -30,11 +31,18 @@ internal sealed class DataFile(DataFileInfo info, long valueBytes, long tombston
 
     public CheckedFile Checked => file;
 
+    /// <summary>Set by a holder once the file's deletion is durable. It gets the file after the last reader.</summary>
+    public FileReclaimer? Reclaimer { get; set; }
+
     public bool TryAcquire() => _references.TryAdd();
 
     public void Release()
     {
-        if (_references.RemoveIsLast())
+        if (!_references.RemoveIsLast())
+            return;
+        if (Reclaimer is null)
             File.Dispose();
+        else
+            Reclaimer.Add(File, info.Bytes);
     }
 }

@@ -424,7 +424,11 @@ internal sealed class MergeWorker : IStorageParticipant
         if (gone.Count > 0)
             _options.Log.Environment.Files.SyncFolder(_options.Log.Folder);
         foreach (var file in gone)
+        {
+            file.Reclaimer = _log.Reclaimer;
             _state.Directory.Usage!.Forget(file.Number);
+        }
+
         (_failure, _failures, _areSumsDue) = (null, 0, true);
         var written = job.Output.Written;
         Volatile.Write(ref _merges, _merges + 1);

@@ -42,6 +42,9 @@ internal sealed class Segment(int number, SegmentHeader header, DamageList damag
 
     public bool IsSealed { get; set; }
 
+    /// <summary>Set by a holder once the file's deletion is durable. It gets the file after the last reader.</summary>
+    public FileReclaimer? Reclaimer { get; set; }
+
     public void Attach(IDataFile file, string path)
     {
         Volatile.Write(ref _last, header.First.Value - 1);
@@ -130,7 +133,11 @@ internal sealed class Segment(int number, SegmentHeader header, DamageList damag
 
     public void Release()
     {
-        if (_references.RemoveIsLast())
-            File?.Dispose();
+        if (!_references.RemoveIsLast() || File is null)
+            return;
+        if (Reclaimer is null)
+            File.Dispose();
+        else
+            Reclaimer.Add(File, WrittenBytes);
     }
 }

@@ -1,8 +1,8 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>
-/// Gives up a reference to an unlinked segment. The last one makes the file system free its blocks and cached pages, which can take a
-/// tenth of a second. So it does not run on a writer's lane. After a crash the file system frees them by itself.
+/// Gives up a reference to an unlinked segment. The last one frees a small file at once, and a release may have many of those. So it
+/// does not run on a writer's lane. A large file goes on to the <see cref="FileReclaimer"/>.
 /// </summary>
 internal sealed class SegmentCloser(Segment segment) : IStorageParticipant
 {

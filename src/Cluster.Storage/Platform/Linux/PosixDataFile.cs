@@ -122,6 +122,8 @@ internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) :
         }
     }
 
+    public bool TryShrinkDeleted(long bytes) => DeletedFiles.TryShrink(handle, bytes);
+
     public void Allocate(long length)
     {
         while (Libc.Allocate(handle, 0, 0, length) != 0)

@@ -101,6 +101,7 @@ internal sealed class ShardReplica
         // A wake-up only extends the burst. A failed log cannot flush it.
         if (message is not (Wake or FlushFailed)) _effects.Announce(now);
         if (Core.Parked) UnparkFor(message, now);
+        if (message is not (Wake or EndBurst or ShardInbound or FlushMoved)) _parts.Status.KeysMayChange();
         bool handled = Route(message, now);
         _effects.Announce(now);
         _effects.Settle(now);

@@ -9,6 +9,7 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
     private readonly ShardCell _cell = context.Cell;
     private readonly ShardStore _store = context.Store;
     private bool _nodeLeaves;
+    private bool _areKeysPublished;
 
     public long DueAt => registry.PublishedAt + ReplicaRegistry.PublishMicros;
 
@@ -21,10 +22,11 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
     /// <summary>Runs in every turn.</summary>
     public void PublishPosition()
     {
-        _cell.CommitLsn = _store.CommitLsn.Value;
-        _cell.AppendedLsn = _store.LastLsn.Value;
-        _cell.DurableLsn = _store.FlushedLsn.Value;
-        PublishKeys();
+        var (commit, last) = (_store.CommitLsn.Value, _store.LastLsn.Value);
+        // Only a limit makes pending records count.
+        _areKeysPublished &= commit == _cell.CommitLsn && (last == _cell.AppendedLsn || !directory.Shares.Limit.IsSet);
+        (_cell.CommitLsn, _cell.AppendedLsn, _cell.DurableLsn) = (commit, last, _store.FlushedLsn.Value);
+        if (!_areKeysPublished) PublishKeys();
         // A leader's status does not show that its node is leaving. The next leader must know at once, or it may transfer back.
         if (_nodeLeaves && _cell.State == ShardState.Leading && State != ShardState.Leading) Broadcast(context.Clock.Now);
         bool begins = _cell.State != ShardState.Leading && State == ShardState.Leading;
@@ -33,6 +35,9 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
         registry.PublishLocally(_cell, context.Core, context.Clock.Now);
         directory.NoteLeadership();
     }
+
+    /// <summary>This turn may change the size of the keys without a record.</summary>
+    public void KeysMayChange() => _areKeysPublished = false;
 
     public void Tick(int waitingBatches, long now)
     {
@@ -65,6 +70,7 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
     /// <summary>Leaves out the keys that a flush has abandoned.</summary>
     private void PublishKeys()
     {
+        _areKeysPublished = true;
         long keys = 0, expiring = 0;
         for (int database = 0; database < DatabaseTable.Count; database++)
         {

@@ -1,11 +1,12 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Log;
 
 /// <summary>
 /// The entries of the shared WAL that a shard's open segment may lack (S41). They count only under the ticket in the shard's state, which
-/// the next opening clears. A truncation seals the segment, which voids them too. So an entry never meets other bytes at its offset, and
-/// writing it again does no harm.
+/// the next opening clears. A truncation seals the segment, which voids them too. So an entry never meets other records at its offset.
+/// It may meet the same records in other batches, which a repair has made. The segment's valid beginning therefore stays as it is.
 /// </summary>
 internal sealed class SharedReplay
 {
@@ -42,7 +43,10 @@ internal sealed class SharedReplay
         foreach (var name in SegmentListing.Read(environment.Files, folder).Where(static name => !name.IsSealed))
         {
             using var file = environment.Files.Open(Path.Combine(folder, name.ToString()), FileOpening.Write);
-            foreach (var entry in EntriesOf(file))
+            // After a failed sync, bytes may be only in the page cache. Writing them again keeps them there until they are synced.
+            foreach (var entry in EntriesOf(file).Where(entry => Holds(file, entry)))
+                environment.WithReserve(forState: false, () => file.Write(entry.Offset, entry.Bytes.Span));
+            foreach (var entry in MissingIn(file))
             {
                 environment.WithReserve(forState: false, () => file.Write(entry.Offset, entry.Bytes.Span));
                 environment.CrashPoints.Reached("shared.replayed");
@@ -59,19 +63,38 @@ internal sealed class SharedReplay
         return name.IsSealed || _bySegment.Count == 0 ? file : new ReplayedFile(file, this);
     }
 
-    private SharedEntry[] EntriesOf(IDataFile segment)
+    private static bool Holds(IDataFile segment, SharedEntry entry)
     {
-        Span<byte> bytes = stackalloc byte[SegmentHeader.Bytes];
-        return SegmentHeader.TryRead(bytes[..segment.Read(0, bytes)], out var header) ? [.. _bySegment[header.SegmentId]] : [];
+        var bytes = new byte[entry.Bytes.Length];
+        return entry.Bytes.Span.SequenceEqual(bytes.AsSpan(0, new ZeroFilledFile(segment).Read(entry.Offset, bytes)));
+    }
+
+    private IEnumerable<SharedEntry> EntriesOf(IDataFile segment) =>
+        FileSurvey.HeaderOf(segment) is { } header ? _bySegment[header.SegmentId] : [];
+
+    /// <summary>What the entries have after the last batch of the segment's valid beginning.</summary>
+    private SharedEntry[] MissingIn(IDataFile segment)
+    {
+        if (EntriesOf(segment).All(entry => Holds(segment, entry)))
+            return [];
+        using var scanner = new BatchScanner(new ZeroFilledFile(segment), FileSurvey.HeaderOf(segment)!.Value);
+        while (scanner.TryNext(out _, out _))
+        {
+        }
+
+        var end = scanner.Offset;
+        return [.. EntriesOf(segment).Where(entry => entry.Offset + entry.Bytes.Length > end)
+            .Select(entry => entry.Offset >= end ? entry : entry with { Offset = end, Bytes = entry.Bytes[(int)(end - entry.Offset)..] })];
     }
 
     private sealed class ReplayedFile(IDataFile file, SharedReplay replay) : IDataFile
     {
-        private SharedEntry[] Entries => field ??= replay.EntriesOf(file);
+        private SharedEntry[] Entries => field ??= replay.MissingIn(file);
 
         public string Path => file.Path;
 
-        public long Length => Entries.Select(static entry => entry.Offset + entry.Bytes.Length).Append(file.Length).Max();
+        public long Length =>
+            field > 0 ? field : field = Entries.Select(static entry => entry.Offset + entry.Bytes.Length).Append(file.Length).Max();
 
         public int Read(long offset, Span<byte> destination)
         {

@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.TestSupport.Storage;
@@ -161,6 +162,28 @@ public sealed class SharedWalTests
         }
 
         Assert.True(noticed > 1000 && harmless > 0, $"{noticed} noticed, {harmless} harmless");
+    }
+
+    [Fact]
+    public void A_replay_leaves_batches_that_a_repair_has_laid_out_differently()
+    {
+        var bench = new SharedBench(2).Open().Write(rounds: 1);
+        // Records 2 and 3 are one batch, which is too large to share. Record 4 is an entry.
+        bench.Shards[0].Append(70_000);
+        bench.Shards[0].Append(70_000);
+        bench.Machine.Scheduler.RunAll();
+        bench = bench.Write(rounds: 1).Restart(1, powerLoss: false);
+        var path = $"{SharedBench.FolderOf(0)}/{new SegmentName(Lsn.First, Lsn.None)}";
+        using (var file = bench.Files.Open(path, FileOpening.Write))
+        {
+            var extent = FileSurvey.OfSegment(file, FileSurvey.HeaderOf(file)!.Value, new Lsn(4), true, null).All.Last();
+            var image = new ExtentImage(extent, 0, bench.Files.ReadAll(path).AsMemory((int)extent.Start, extent.Length));
+            var records = BatchRebuild.Records(image).Select(static found => found.Record.Bytes).ToArray();
+            List<int> starts = [.. extent.BatchStarts![..^1], extent.BatchStarts[^1] - records[^2].Length];
+            file.Write(extent.Start, BatchRebuild.Assemble(image, FileSurvey.HeaderOf(file)!.Value.SegmentId, records, starts));
+        }
+
+        AssertWhole(bench.Open());
     }
 
     [Theory, InlineData(0), InlineData(1)]

@@ -168,9 +168,9 @@ public sealed class SharedWalTests
     public void A_replay_leaves_batches_that_a_repair_has_laid_out_differently()
     {
         var bench = new SharedBench(2).Open().Write(rounds: 1);
-        // Records 2 and 3 are one batch, which is too large to share. Record 4 is an entry.
-        bench.Shards[0].Append(70_000);
-        bench.Shards[0].Append(70_000);
+        // Records 2 and 3 are one batch, which the log syncs alone. Record 4 is an entry.
+        bench.Shards[0].Append(40);
+        bench.Shards[0].Append(40);
         bench.Machine.Scheduler.RunAll();
         bench = bench.Write(rounds: 1).Restart(1, powerLoss: false);
         var path = $"{SharedBench.FolderOf(0)}/{new SegmentName(Lsn.First, Lsn.None)}";

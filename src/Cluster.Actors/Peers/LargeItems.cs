@@ -4,7 +4,7 @@ namespace Cluster.Actors.Peers;
 
 /// <summary>
 /// The queue of messages sent in parts: one per shard and type at a time, round-robin. Small messages go between the parts, except
-/// forwards that follow a large one of the same shard, which must stay in order. Owned by the link's actor.
+/// forwards and records that follow a large one of the same shard, which must stay in order. Owned by the link's actor.
 /// </summary>
 internal sealed class LargeItems
 {
@@ -24,7 +24,8 @@ internal sealed class LargeItems
     /// <summary>Whether the message has to be given to <see cref="Add"/>.</summary>
     public bool Takes(int shard, IShardMessage message, int wholeBytesMax) =>
         PeerItem.BytesOf(message) > wholeBytesMax
-            || (_lines.Count > 0 && message is ForwardRequest && _lines.ContainsKey(new Line(shard, typeof(ForwardRequest))));
+            || (_lines.Count > 0 && message is ForwardRequest or PullAnswerMessage
+                && _lines.ContainsKey(new Line(shard, message.GetType())));
 
     public void Add(int shard, IShardMessage message, int bytes)
     {

@@ -17,23 +17,50 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     private readonly DelayWindow _window = new(BytesMin, settings.InFlightBytesMax, (long)settings.HeartbeatInterval.TotalMicroseconds / 3);
     private long _roundTripMicros = long.MaxValue;
 
+    /// <summary>The position whose confirmation ends the round trip that is being measured, or 0.</summary>
+    private (long End, long SentAt) _probe;
+
     /// <summary>Builds before feature level 7 acknowledge too seldom to be timed.</summary>
     public long Bytes => isConfirmedPromptly ? _window.Bytes : settings.InFlightBytesMax;
+
+    /// <summary>The share of the window that is on the path, and so delays nothing.</summary>
+    public long PathBytes => _roundTripMicros == long.MaxValue ? 0 : _window.Bytes * PathMicros / (PathMicros + QueueMicros);
 
     /// <summary>A larger item is sent in parts.</summary>
     public int WholeBytesMax => (int)Math.Min(PeerItem.WholeBytesMax, Bytes / 2);
 
-    public void Reset() => _window.Reset();
+    /// <summary>A leader loses its majority over a longer round trip.</summary>
+    private long PathMicros => Math.Min(_roundTripMicros, 2 * _heartbeatMicros);
 
-    /// <summary>The last bytes may stay unconfirmed until a heartbeat, so the timing does not wait for them.</summary>
-    public void Sent(long sent, long confirmed, long now) => _window.Filled(sent - confirmed, sent - ConfirmBytes + 1, now);
+    private long QueueMicros => _heartbeatMicros / 3;
+
+    public void Reset()
+    {
+        _window.Reset();
+        _probe = default;
+    }
+
+    /// <summary>The bytes before <paramref name="sent"/> have just left.</summary>
+    public void Sent(long sent, long confirmed, long now)
+    {
+        if (_probe.End == 0) _probe = (sent, now);
+
+        // The last bytes may stay unconfirmed until a heartbeat, so the timing does not wait for them.
+        _window.FilledOnPath(sent - confirmed, sent - ConfirmBytes + 1, now);
+    }
 
     public void Confirmed(long confirmed, long now)
     {
-        if (!_window.Drained(confirmed, now)) return;
+        if (_probe.End > 0 && confirmed >= _probe.End)
+        {
+            // The smallest window builds no queue, so a longer delay there means a longer path.
+            _roundTripMicros = Math.Min(now - _probe.SentAt, _window.Bytes == BytesMin ? long.MaxValue : _roundTripMicros);
+            _probe = default;
+        }
 
-        // The smallest window builds no queue, so a longer delay there means a longer path.
-        _roundTripMicros = _window.Bytes == BytesMin ? _window.DelayMicros : Math.Min(_roundTripMicros, _window.DelayMicros);
-        _window.BudgetMicros = Math.Min(_roundTripMicros, _heartbeatMicros) + _heartbeatMicros / 3;
+        // A long path would take dozens of round trips to fill. So the window grows by half while there is no sign of a queue.
+        bool isFree = _window.WaitedMicros(now) < PathMicros + QueueMicros / 4;
+        if (_roundTripMicros != long.MaxValue) _window.BudgetMicros = PathMicros + Math.Max(QueueMicros, isFree ? PathMicros / 2 : 0);
+        _window.Drained(confirmed, now);
     }
 }

@@ -197,7 +197,7 @@ internal static partial class PeerItem
     private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40;
 
     /// <summary>In the outcome of a pull answer.</summary>
-    private const byte NoLeaseBit = 0x80;
+    private const byte NoLeaseBit = 0x80, AheadBit = 0x40;
 
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
@@ -226,6 +226,7 @@ internal static partial class PeerItem
         to.I64(pull.Echo);
         to.I32(pull.PartOffset);
         to.I64(pull.PartTerm.Value);
+        if (pull.Continues) to.U8(1);
     }
 
     private static Pull ReadPull(ref WireReader from) => new()
@@ -243,6 +244,7 @@ internal static partial class PeerItem
         Echo = from.I64(),
         PartOffset = from.I32(),
         PartTerm = new Term(from.I64()),
+        Continues = from.Remaining > 0 && from.Bool(),
     };
 
     private static void Write(PullAnswerMessage message, WireWriter to)
@@ -250,7 +252,7 @@ internal static partial class PeerItem
         var answer = message.Answer;
         to.I64(answer.Number);
         to.I64(answer.Term.Value);
-        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0)));
+        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)));
         to.I64(answer.After.Value);
         to.I64(answer.Last.Value);
         Write(answer.TermStarts, to);
@@ -287,7 +289,8 @@ internal static partial class PeerItem
         {
             Number = number,
             Term = new Term(term),
-            Outcome = (PullOutcome)(outcome & ~NoLeaseBit),
+            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit)),
+            IsAhead = (outcome & AheadBit) != 0,
             HasNoLease = (outcome & NoLeaseBit) != 0,
             After = new Lsn(from.I64()),
             Last = new Lsn(from.I64()),

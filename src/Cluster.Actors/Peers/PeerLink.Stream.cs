@@ -66,12 +66,12 @@ public sealed partial class PeerLink
     /// <summary>
     /// Parts of large messages have their own window inside the main one. They delay small messages little and never starve.
     /// </summary>
-    private bool LargeWindowIsOpen => _pieces.Count * PeerItem.PartBytesMax < _settings.LargeInFlightBytesMax;
+    private bool LargeWindowIsOpen => _pieces.Count * PeerItem.PartBytesMax < _settings.LargeInFlightBytesMax + _window.PathBytes;
 
     /// <summary>A large message gets half of the link, plus whatever small messages leave unused.</summary>
     private bool IsLargeTurn => !_large.IsEmpty && LargeWindowIsOpen && (_sincePiece >= PeerItem.PartBytesMax || !_port.HasBulk);
 
-    private bool SnapshotWindowIsOpen => _outSent - _outConfirmed < _settings.SnapshotInFlightBytesMax;
+    private bool SnapshotWindowIsOpen => _outSent - _outConfirmed < _settings.SnapshotInFlightBytesMax + _window.PathBytes;
 
     /// <summary>Sends queued messages as far as the window allows. The rest follows when the peer acknowledges.</summary>
     private void Pump()
@@ -83,6 +83,7 @@ public sealed partial class PeerLink
             return;
         }
 
+        long sentBefore = _outSent;
         AppendBrokerItems(_window.Bytes);
         while (true)
         {
@@ -116,7 +117,7 @@ public sealed partial class PeerLink
         }
 
         if (_outItems > 0) SendFrame();
-        if (InFlightBytes > LinkWindow.ConfirmBytes) _window.Sent(_outSent, _outConfirmed, _peers.Parked.Now);
+        if (_outSent > sentBefore && InFlightBytes > LinkWindow.ConfirmBytes) _window.Sent(_outSent, _outConfirmed, _peers.Parked.Now);
     }
 
     private bool TryAppendSnapshot()

@@ -42,12 +42,12 @@ public sealed record PeerSettings
     /// <summary>Above this many bytes that the peer has not confirmed, messages wait in the link.</summary>
     public long InFlightBytesMax { get; init; } = 8L << 20;
 
-    /// <summary>The share of the in-flight bytes that parts of large messages may use.</summary>
+    /// <summary>The share of the in-flight bytes that parts of large messages may use, beyond those that fill the path.</summary>
     public long LargeInFlightBytesMax { get; init; } = 2L << 20;
 
     /// <summary>
-    /// Snapshot chunks are sent only below this many unacknowledged bytes, which bounds the delay of other messages. It allows several
-    /// hundred MB/s on a LAN.
+    /// Snapshot chunks are sent only below this many unacknowledged bytes beyond those that fill the path. That bounds the delay of other
+    /// messages, and allows several hundred MB/s on a LAN.
     /// </summary>
     public long SnapshotInFlightBytesMax { get; init; } = 2L << 20;
 

@@ -9,6 +9,9 @@ public sealed class LinkWindowTests
     [InlineData(750_000, 1_000)]
     [InlineData(1_250_000, 1_000)]
     [InlineData(12_500_000, 150_000)]
+    [InlineData(1_250_000, 300_000)]
+    [InlineData(12_500_000, 50_000)]
+    [InlineData(6_000_000, 300_000)]
     [InlineData(125_000_000, 1_000)]
     public void Data_fills_the_link_and_delays_a_heartbeat_by_less_than_its_interval(long bytesPerSecond, long roundTripMicros)
     {
@@ -30,5 +33,21 @@ public sealed class LinkWindowTests
         }
 
         Assert.True(confirmed > 27 * bytesPerSecond);
+    }
+
+    [Fact]
+    public void Bursts_that_are_confirmed_at_once_open_the_window_of_a_long_path_within_fifteen_round_trips()
+    {
+        var settings = new PeerSettings { Lineage = null!, Node = Guid.Empty, NodeName = "", ProcessId = 1 };
+        var window = new LinkWindow(settings, isConfirmedPromptly: true);
+        for (long now = 0, sent = 0; now < 15 * 300_000; now += 300_000)
+        {
+            long confirmed = sent;
+            window.Confirmed(confirmed, now);
+            while (sent - confirmed < window.Bytes) window.Sent(sent += LinkWindow.ConfirmBytes, confirmed, now);
+        }
+
+        Assert.Equal(settings.InFlightBytesMax, window.Bytes);
+        Assert.InRange(window.PathBytes, settings.InFlightBytesMax / 2, settings.InFlightBytesMax);
     }
 }

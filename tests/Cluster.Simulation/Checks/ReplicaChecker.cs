@@ -38,6 +38,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     private Lsn _merged;
     private Lsn _installing;
     private long _pullNumber;
+    private long _restartedPull;
     private (Lsn Last, bool HasParts) _appending;
     private Term _ledTerm;
     private bool _isTruncating;
@@ -140,7 +141,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     {
         _votes.Sends(to, message);
         if (message is Pull pull)
-            _pullNumber = pull.Number;
+            (_pullNumber, _restartedPull) = (pull.Number, pull.Continues ? _restartedPull : pull.Number);
         else if (message is ForwardReply { Batch: { } batch })
             Replies(batch);
         else if (message is ForwardRequest { Batch.Owner: ClientBatch client })
@@ -256,10 +257,14 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             shard.Checker.Commits(_replica!, Log[_commit.Next]);
     }
 
-    /// <summary>R4: records come only from the reply to the newest pull, in the current term, at the end of the log.</summary>
+    /// <summary>
+    /// R4: records come only in the current term and at the end of the log. They answer the newest pull, or are sent ahead after a pull
+    /// that all later ones have continued.
+    /// </summary>
     private void Appends(in PullAnswer answer)
     {
-        if (answer.Term != Core.Term || answer.Number != _pullNumber || answer.After != Log.Last.Lsn)
+        bool isAwaited = answer.IsAhead ? answer.Number > _restartedPull && answer.Number <= _pullNumber : answer.Number == _pullNumber;
+        if (answer.Term != Core.Term || !isAwaited || answer.After != Log.Last.Lsn)
             Fail($"appends records after {answer.After} from an outdated pull reply of term {answer.Term}");
         _appending = (answer.Last, answer.PartOffset > 0);
     }

@@ -92,7 +92,7 @@ public sealed class FollowerWeakPointTests
         Pull pull = replica.Last<Pull>();
         replica.Do(core => core.Receive(Leader, Records(pull with { After = new Lsn(5) }, 9), replica.Now));
         Assert.Equal(new Lsn(3), replica.Core.Last);
-        replica.TickAfter(2 * TestReplica.ElectionTimeout / 3);
+        replica.TickAfter(5 * TestReplica.ElectionTimeout / 6);
         Assert.Equal(new Lsn(3), replica.Last<Pull>().After);
     }
 
@@ -102,7 +102,7 @@ public sealed class FollowerWeakPointTests
     {
         TestReplica replica = Following(1, 3);
         long number = replica.Last<Pull>().Number;
-        replica.TickAfter(2 * TestReplica.ElectionTimeout / 3);
+        replica.TickAfter(5 * TestReplica.ElectionTimeout / 6);
         Assert.Equal(number + 1, replica.Last<Pull>().Number);
         replica.TickAfter(2 * TestReplica.ElectionTimeout);
         Assert.NotEmpty(replica.Sent<VoteRequest>());

@@ -2,7 +2,7 @@ using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Faults;
 
-// Partitions, in one or both directions, and links of little bandwidth.
+// Partitions, in one or both directions, and links that are long or have little bandwidth.
 internal sealed partial class FaultPlan
 {
     private void Isolate(SimulatedNode node, bool inward, bool outward, long? micros = null)
@@ -24,10 +24,21 @@ internal sealed partial class FaultPlan
 
     private void Narrow(SimulatedNode node)
     {
+        if (world.Options.ElectsEarly && random.Chance(0.5))
+            Lengthen(node);
         long rate = random.Between(1_000, 4_000) << random.Below(6);
         world.Coverage.NarrowLinks++;
         world.Trace(node, $"its links carry {rate} bytes per second");
         world.Network.Limit(node.Index, rate, Math.Min(world.Loop.Now + random.Between(1_000_000, 8_000_000), world.Options.FaultMicros));
+    }
+
+    /// <summary>A leader takes several seconds to notice a longer path, unless it is new.</summary>
+    private void Lengthen(SimulatedNode node)
+    {
+        long micros = random.Between(5_000, 10_000) << random.Below(5);
+        world.Coverage.LongLinks++;
+        world.Trace(node, $"its links take {micros} µs longer");
+        world.Network.Lengthen(node.Index, micros, world.Options.FaultMicros);
     }
 
     private void BlockOneLink()

@@ -25,6 +25,9 @@ internal sealed class Coverage
     public long HeldBatchFetches, ReadsFromDisk, LogReadsFromDisk;
     public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
+    // The window of pulls.
+    public long RepliesAhead, PartsAhead, RepliesAheadAppended, LongLinks;
+
     // Collections.
     public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
     public long StringsWithBase, StringsWithPatches, HeadsWithTrash;
@@ -97,6 +100,7 @@ internal sealed class Coverage
             ForwardReply { Outcome: ForwardOutcome.Moving } => ForwardsDrained++,
             ArgumentsAhead => ArgumentsSentAhead++,
             PullAnswerMessage { Bytes: RecordByReference } => RecordsByReference++,
+            PullAnswerMessage { Answer.IsAhead: true } => RepliesAhead++,
             RepairReply { Answer.Query.Kind: RepairQueryKind.LiveValues } => LiveValueAnswers++,
             RepairReply => RepairAnswers++,
             RecordWanted => RecordsWanted++,
@@ -117,7 +121,8 @@ internal sealed class Coverage
     public void Count(in Effect effect, SimulatedReplica replica) => _ = effect.Kind switch
     {
         EffectKind.TruncateAfter => Truncations++,
-        EffectKind.StorePart => Parts++,
+        EffectKind.StorePart => effect.PullAnswer.IsAhead ? PartsAhead++ : Parts++,
+        EffectKind.AppendRecords when effect.PullAnswer.IsAhead => RepliesAheadAppended++,
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,
         EffectKind.NeedsResync => effect.Cause == ResyncCause.PositionGone ? PositionsGone++ : StrangersRejected++,

@@ -10,6 +10,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     private readonly long[,] _lastArrival = new long[nodes, nodes];
     private readonly bool[] _apart = new bool[nodes];
     private readonly (long BytesPerSecond, long Until)[] _limits = new (long, long)[nodes];
+    private readonly (long Micros, long Until)[] _detours = new (long, long)[nodes];
     private readonly long[,] _busyUntil = new long[nodes, nodes];
 
     /// <summary>The buffer in which all nodes encode their messages.</summary>
@@ -38,6 +39,9 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     public void SetApart(int node) => _apart[node] = true;
 
     public void Limit(int node, long bytesPerSecond, long until) => _limits[node] = (bytesPerSecond, until);
+
+    /// <summary>Adds a delay in both directions.</summary>
+    public void Lengthen(int node, long micros, long until) => _detours[node] = (micros, until);
 
     public void Meet() => Array.Clear(_apart);
 
@@ -73,7 +77,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
 
     private void DeliverLater(Packet packet)
     {
-        long arrival = world.Loop.Now + MinimumDelay + random.Around(MeanDelay);
+        long arrival = world.Loop.Now + MinimumDelay + random.Around(MeanDelay) + DetourOf(packet.From) + DetourOf(packet.To);
         ref long last = ref _lastArrival[packet.From.Index, packet.To.Index];
         if (random.Chance(Stragglers))
             arrival += random.Around(random.Chance(0.5) ? 300_000 : 5_000);
@@ -81,6 +85,8 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
             last = arrival = Math.Max(arrival, last);
         world.Loop.After((packet.IsData ? Transmit(packet, arrival) : arrival) - world.Loop.Now, packet);
     }
+
+    private long DetourOf(SimulatedNode node) => _detours[node.Index].Until > world.Loop.Now ? _detours[node.Index].Micros : 0;
 
     /// <summary>Data queues up on a limited link. As in the product, urgent messages overtake it.</summary>
     private long Transmit(Packet packet, long arrival)

@@ -32,7 +32,7 @@ internal sealed record SimulationOptions
 
     public int? Replicas { get; init; }
 
-    /// <summary>Off, elections are those of 0.2.0: no connection that closes releases a voter, and no voter has a head start.</summary>
+    /// <summary>Off, as in 0.2.0: no closed connection releases a voter, no voter has a head start, and pulls have no window.</summary>
     public bool ElectsEarly { get; init; } = true;
 
     /// <summary>The logs of a node share their syncs. Null: in seven of eight seeds.</summary>

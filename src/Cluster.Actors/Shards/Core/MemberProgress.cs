@@ -3,7 +3,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>What the leader knows about another member in this term. A member that has not responded is assumed to hold nothing.</summary>
-internal sealed class MemberProgress(Member member, bool voter)
+internal sealed class MemberProgress(Member member, bool voter, PullWindow window)
 {
     /// <summary>Longer ago than any interval, and no difference to it overflows.</summary>
     public const long NeverSent = long.MinValue / 2;
@@ -43,7 +43,7 @@ internal sealed class MemberProgress(Member member, bool voter)
     /// <summary>The LSN of the snapshot being sent to it, or none.</summary>
     public Lsn Snapshot { get; set; }
 
-    /// <summary>When something was last sent to it, µs; <see cref="NeverSent"/>: nothing yet.</summary>
+    /// <summary>When a notice or the reply to a pull was last sent to it, µs; <see cref="NeverSent"/>: nothing yet.</summary>
     public long SentAt { get; set; } = NeverSent;
 
     /// <summary>Number of the newest pull received; 0: none.</summary>
@@ -52,6 +52,9 @@ internal sealed class MemberProgress(Member member, bool voter)
     /// <summary>A pull waits here for its answer.</summary>
     public bool HasPull { get; set; }
 
+    public PullWindow Window { get; } = window;
+
+    /// <summary>With the part's offset, where the next reply starts.</summary>
     public Lsn PullAfter { get; set; }
 
     public Lsn PullApplied { get; set; }

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards.Core;
 // link identifies the sender. Fields are append-only on the wire. `Term` is the sender's current term, which is durable before the
 // message is sent (R1).
 
-/// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement. One is outstanding at a time.</summary>
+/// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement.</summary>
 public record struct Pull : IShardMessage
 {
     /// <summary>The reply repeats it. The upper 32 bits identify the replica's run, and the lower bits count its pulls.</summary>
@@ -45,6 +45,9 @@ public record struct Pull : IShardMessage
 
     /// <summary>Term of that record, which together with its LSN identifies it.</summary>
     public Term PartTerm { get; set; }
+
+    /// <summary>The replica has used the last reply. It still takes those on their way, and further ones that no pull asks for.</summary>
+    internal bool Continues { get; set; }
 }
 
 /// <summary>Values travel between nodes: append only.</summary>
@@ -129,6 +132,12 @@ public record struct PullAnswer
 
     /// <summary>The leader relies on no lease in this whole term (R2).</summary>
     internal bool HasNoLease { get; set; }
+
+    /// <summary>No pull has asked for it. It starts where the reply before it ends, and has the number of the newest pull.</summary>
+    internal bool IsAhead { get; set; }
+
+    /// <summary>The bytes of the record after Last that the replica holds once it has used this reply.</summary>
+    internal readonly int NextPartOffset => Last == After ? PartOffset + PartLength : 0;
 }
 
 /// <summary>A replica has made records durable. Monotonic per term and incarnation; the highest counts.</summary>

@@ -57,4 +57,7 @@ internal enum PlantedBug : byte
 
     /// <summary>A closed connection releases a voter although its leader may have a lease.</summary>
     HintHonouredUnderLease = 42,
+
+    /// <summary>A reply that was sent ahead is applied although a reply before it is missing.</summary>
+    AheadAnswerSkipsGap = 50,
 }

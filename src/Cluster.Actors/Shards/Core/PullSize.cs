@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// Fits the size of pulls to the link (R4). A reply that takes two heartbeats is discarded, so a fixed size would never cross a slow link.
+/// Fits the size of pulls to the link (R4). A reply that comes too late is discarded, so a fixed size would never cross a slow link.
 /// Only progress depends on the size.
 /// </summary>
 internal sealed class PullSize(ReplicaSettings settings)
@@ -21,7 +21,7 @@ internal sealed class PullSize(ReplicaSettings settings)
     public void TimedOut() => _limit = Math.Max(_bytesMin, _requested / 4);
 
     /// <summary>The leader had more to send. If the reply took under half of the timeout, one of twice the size arrives in time.</summary>
-    public void Filled(long now) => _limit = now - _requestedAt < settings.HeartbeatMicros
+    public void Filled(long now) => _limit = now - _requestedAt < settings.PullTimeoutMicros / 2
         ? Math.Clamp(2 * _requested, _limit, settings.PartBytesMax)
         : _requested;
 }

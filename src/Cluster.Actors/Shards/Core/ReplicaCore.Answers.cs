@@ -30,13 +30,20 @@ public sealed partial class ReplicaCore
         if (!IsLeading || !member.IsNewer(pull.Number))
             return;
         member.PullNumber = pull.Number;
+        member.PullMaxBytes = Math.Clamp(pull.MaxBytes, 1, _settings.PartBytesMax);
         member.HasPull = false;
-        if (pull.After.Next < _first || (_first > Lsn.First && pull.After.Next == _first && _terms.TermAt(pull.After).IsNone))
+        if (!member.Window.Take(pull, (member.PullAfter, member.PullPartOffset), now))
         {
+            TryAnswer(member, now);
+        }
+        else if (pull.After.Next < _first || (_first > Lsn.First && pull.After.Next == _first && _terms.TermAt(pull.After).IsNone))
+        {
+            member.Window.Close();
             SendAnswer(member, NewAnswer(pull.Number, PullOutcome.PositionGone, pull.After, now), now);
         }
         else if (pull.After > _last || _terms.TermAt(pull.After) != pull.AfterTerm)
         {
+            member.Window.Close();
             PullAnswer answer = NewAnswer(pull.Number, PullOutcome.Diverged, pull.After, now);
             answer.Timeline = Timeline.EntriesThrough(_terms, Lsn.Min(pull.After, _last), _settings.TimelineEntriesMax);
             SendAnswer(member, answer, now);
@@ -46,35 +53,52 @@ public sealed partial class ReplicaCore
             member.HasPull = true;
             member.PullAfter = pull.After;
             member.PullApplied = pull.Applied;
-            member.PullMaxBytes = Math.Clamp(pull.MaxBytes, 1, _settings.PartBytesMax);
             member.PullPartOffset = Math.Max(0, pull.PartOffset);
             member.PullPartTerm = pull.PartTerm;
             member.PullReceivedAt = now;
             member.PullDueAt = now + Math.Clamp(pull.WaitMicros, 0, _settings.HeartbeatMicros);
+            // The round trip counts as a part of the wait. Otherwise check-quorum would see it twice.
+            if (_settings.AllowsLevel7())
+                member.PullDueAt = Math.Min(member.PullDueAt, member.SentAt + _settings.HeartbeatMicros);
             TryAnswer(member, now);
         }
     }
 
-    /// <summary>Replies to the waiting pull if there is news or its deadline has passed.</summary>
+    /// <summary>Replies to the waiting pull if there is news or its deadline has passed. Sends ahead if the window has room.</summary>
     private void TryAnswer(MemberProgress member, long now)
     {
-        if (!member.HasPull)
+        if (!member.HasPull && !member.Window.HasRoom)
             return;
         if (member.PullAfter < _last)
         {
-            member.HasPull = false;
-            member.SentAt = now;
             ref Effect effect = ref _effects.Add(EffectKind.AnswerWithRecords);
             effect.To = member.Member.Node;
-            effect.MaxBytes = member.PullMaxBytes;
+            effect.MaxBytes = member.Window.Fit(member.PullMaxBytes);
             effect.PullAnswer = NewAnswer(member.PullNumber, PullOutcome.Records, member.PullAfter, now);
             if (member.PullPartOffset > 0 && _terms.TermAt(member.PullAfter.Next) == member.PullPartTerm)
                 effect.PullAnswer.PartOffset = member.PullPartOffset;
+            effect.PullAnswer.IsAhead = !member.HasPull;
+            member.Window.Reads(effect.PullAnswer);
+            // A reply that is sent ahead queues behind others, so it replaces no heartbeat.
+            if (member.HasPull)
+                (member.HasPull, member.SentAt) = (false, now);
         }
-        else if (now >= AnswerDueAt(member) || ReadsWaitFor(member))
+        else if (member.HasPull && (now >= AnswerDueAt(member) || ReadsWaitFor(member)))
         {
             member.HasPull = false;
             SendAnswer(member, NewAnswer(member.PullNumber, PullOutcome.Records, member.PullAfter, now), now);
+        }
+    }
+
+    /// <summary>The completed reply of an AnswerWithRecords is on its way. Without this call the next one waits for a pull.</summary>
+    internal void AnswerSent(Guid to, in PullAnswer answer, int bytes, long now)
+    {
+        foreach (MemberProgress member in _members)
+        {
+            if (member.Member.Node != to || !member.Window.TryAdd(answer, bytes, now))
+                continue;
+            (member.PullAfter, member.PullPartOffset, member.PullPartTerm) = (answer.Last, answer.NextPartOffset, answer.PartTerm);
+            TryAnswer(member, now);
         }
     }
 

@@ -37,7 +37,11 @@ public sealed partial class ReplicaCore
     private void TakeAck(MemberProgress member, Lsn durable, Term durableTerm, Lsn applied, long echo, long now)
     {
         if (echo > member.Echo && echo <= _lastStamp)
+        {
             (member.Echo, member.EchoReceivedAt) = (echo, now);
+            member.Window.Echoed(echo, now);
+        }
+
         if (applied > member.Applied && applied <= _last)
             member.Applied = applied;
         // Only a record of this log counts. Duplicate and late acks change nothing.

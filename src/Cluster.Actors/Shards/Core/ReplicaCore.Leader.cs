@@ -131,7 +131,8 @@ public sealed partial class ReplicaCore
         {
             if (member.Node == _self)
                 return;
-            MemberProgress progress = MemberOf(member.Node, member.Incarnation) ?? new MemberProgress(member, isVoter);
+            MemberProgress progress =
+                MemberOf(member.Node, member.Incarnation) ?? new MemberProgress(member, isVoter, new PullWindow(_settings));
             progress.IsVoter = isVoter;
             progress.Region = RegionOf(member.Node);
             members.Add(progress);

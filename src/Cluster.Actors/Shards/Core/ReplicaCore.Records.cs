@@ -63,7 +63,7 @@ public sealed partial class ReplicaCore
     public void RecordsRefused(long now, bool keepsParts = false)
     {
         Invariant.Check(_appending, "I5: only records that were handed out can be refused");
-        _appending = false;
+        _appending = _continues = false;
         _appendingStarts = null;
         _partHeld = keepsParts ? _appendingParts : 0;
         _pullNotBefore = now + _settings.HeartbeatMicros / 4;
@@ -100,6 +100,8 @@ public sealed partial class ReplicaCore
             _pullNotBefore = now + _settings.HeartbeatMicros / 4;
             return;
         }
+
+        _continues = true;
 
         // Committing the existing records first makes room for the new ones.
         AdvanceReplicaCommit(answer.Commit);

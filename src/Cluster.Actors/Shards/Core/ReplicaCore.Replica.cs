@@ -10,6 +10,12 @@ public sealed partial class ReplicaCore
     private bool _pullOutstanding;
     private long _pullExpiresAt;
 
+    /// <summary>The last reply was used, so the next pull continues.</summary>
+    private bool _continues;
+
+    /// <summary>Every pull from this number on has continued the one before it.</summary>
+    private long _continuesFrom;
+
     /// <summary>No pull before this: the last one could not be used.</summary>
     private long _pullNotBefore = long.MinValue;
 
@@ -41,13 +47,26 @@ public sealed partial class ReplicaCore
             else if (!fromLeader)
                 LookElsewhere(from, answer, now);
         }
+        else if (answer.IsAhead && IsAwaited(answer) && (answer.After, answer.PartOffset).CompareTo((_last, _partHeld)) > 0)
+        {
+            _pullOutstanding = false; // A reply before it is missing, so the next pull starts over.
+        }
 
         TryPull(now);
         Finish();
     }
 
-    /// <summary>I5: it replies to the outstanding pull, and the log still ends where that pull said.</summary>
-    private bool AnswersPull(in PullAnswer answer) => _pullOutstanding && answer.Number == _pullNumber && answer.After == _last;
+    /// <summary>I5: the reply is awaited, and starts where the log ends.</summary>
+    private bool AnswersPull(in PullAnswer answer) =>
+        IsAwaited(answer) && (answer.IsAhead ? StartsAtEnd(answer) : answer.After == _last);
+
+    private bool StartsAtEnd(in PullAnswer answer) =>
+        answer.PartOffset == _partHeld
+        && (_settings.Planted == PlantedBug.AheadAnswerSkipsGap ? answer.After >= _last : answer.After == _last);
+
+    /// <summary>The leader has matched the log at the pull of that number, and only its replies have changed the log since.</summary>
+    private bool IsAwaited(in PullAnswer answer) =>
+        _pullOutstanding && answer.Number <= _pullNumber && answer.Number >= (answer.IsAhead ? _continuesFrom : _pullNumber);
 
     private bool IsLateAndApplied(in PullAnswer answer) =>
         _settings.Planted == PlantedBug.LateAnswerApplied && answer.Outcome == PullOutcome.Records
@@ -106,7 +125,7 @@ public sealed partial class ReplicaCore
     /// </summary>
     private void ForgetLeaderContact()
     {
-        _pullOutstanding = false;
+        _pullOutstanding = _continues = false;
         _pullNotBefore = long.MinValue;
         _echo = 0;
         _needsResync = false;
@@ -156,8 +175,8 @@ public sealed partial class ReplicaCore
     /// <summary>The reply to that pull has arrived and is still being assembled, so the pull must not time out.</summary>
     public void AnswerArrives(long number, long now)
     {
-        if (_pullOutstanding && number == _pullNumber)
-            _pullExpiresAt = now + 2 * _settings.HeartbeatMicros;
+        if (_pullOutstanding && number <= _pullNumber && number >= Math.Min(_continuesFrom, _pullNumber))
+            _pullExpiresAt = now + _settings.PullTimeoutMicros;
     }
 
     private void AskForResync(ResyncCause cause, in PullAnswer answer)
@@ -181,7 +200,11 @@ public sealed partial class ReplicaCore
             return false;
         _pullOutstanding = true;
         _pullNumber++;
-        _pullExpiresAt = now + 2 * _settings.HeartbeatMicros;
+        _pullExpiresAt = now + _settings.PullTimeoutMicros;
+        bool continues = _continues && _settings.AllowsLevel7();
+        _continues = false;
+        if (!continues)
+            _continuesFrom = _pullNumber + 1;
         Lsn durable = AckableThrough;
         _effects.Send(_leader!.Value, new Pull
         {
@@ -198,6 +221,7 @@ public sealed partial class ReplicaCore
             Echo = _echo,
             PartOffset = _partHeld,
             PartTerm = _partHeld > 0 ? _partTerm : Term.None,
+            Continues = continues,
         });
         return true;
     }

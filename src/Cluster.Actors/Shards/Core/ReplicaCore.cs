@@ -11,7 +11,7 @@ namespace Cluster.Actors.Shards.Core;
 /// I2. Flushed ≤ Last and Commit ≤ Last. Commit never falls, and may pass Flushed (R6).
 /// I3. A leader's log only grows, and every record from the no-op on has the current term.
 /// I4. A leader commits only what is durable on a majority of the newest configuration, at or after its no-op (R6).
-/// I5. A follower's log changes only by the reply to its outstanding pull, in the current term, at the end of the log (R4).
+/// I5. A follower's log changes only by a reply to its newest pulls, in the current term, at the end of the log (R4).
 /// I6. The log is never truncated below Commit, and only if the leader has another record at the next LSN (R4, R8).
 /// I7. An ack never exceeds Flushed. None is sent during a truncation (R5).
 /// I8. A read ticket is confirmed only by later stamps that a majority has echoed, once the no-op is committed (R3, R7).

@@ -17,6 +17,15 @@ public sealed record ReplicaSettings
     /// <summary>The size of a record's parts after the first. It is larger because each part costs a round trip.</summary>
     public int PartBytesMax => 4 * AnswerBytesMax;
 
+    /// <summary>Record bytes that may be on their way to one member.</summary>
+    internal long WindowBytesMax { get; init; } = 16 << 20;
+
+    /// <summary>
+    /// An unanswered pull is repeated after this time. From level 7 on a reply may take two heartbeats, which is the longest round trip
+    /// over which a leader keeps its majority.
+    /// </summary>
+    internal long PullTimeoutMicros => 2 * HeartbeatMicros + (AllowsLevel7() ? HeartbeatMicros / 2 : 0);
+
     /// <summary>How long the leader delays a reply that has only a new commit LSN. Under load, records carry it sooner.</summary>
     public long CommitNoticeMicros { get; init; } = 10_000;
 
@@ -47,7 +56,7 @@ public sealed record ReplicaSettings
     /// <summary>The length of the lease, from the send stamp that a majority has echoed (R7).</summary>
     public long LeaseMicros => ElectionTimeoutMicros - ElectionTimeoutMicros / 100 * ClockDriftPercent;
 
-    /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/>.</summary>
+    /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/> and <see cref="Pull.Continues"/>.</summary>
     internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 
     /// <summary>A new shard's first voter gets a head start, so that a new cluster's leaders are spread as they are placed.</summary>

@@ -15,6 +15,10 @@ namespace Cluster.Actors.Shards;
 internal sealed class Freshness(ShardStore store, ReplicaCore core, ShardCell cell, Guid self)
 {
     private (long Number, long SentAt) _pull;
+
+    /// <summary>Replies that are sent ahead have the numbers of older pulls. No reply has reached this one's number yet.</summary>
+    private (long Number, long SentAt) _timed;
+
     private long _freshAt;
     private Guid? _lastLeader;
 
@@ -35,13 +39,21 @@ internal sealed class Freshness(ShardStore store, ReplicaCore core, ShardCell ce
 
     public void BeginLeading() => IsComplete = true;
 
-    public void PullSent(long number, long now) => _pull = (number, now);
+    public void PullSent(long number, long now)
+    {
+        _pull = (number, now);
+        if (_timed.SentAt == 0) _timed = _pull;
+    }
 
     /// <summary>When the pull was sent; 0 if the reply is outdated or not from the leader. Call it before the core sees it.</summary>
-    public long AskedAt(Guid from, in PullAnswer answer) =>
-        answer.Outcome == PullOutcome.Records && answer.Number == _pull.Number && from == core.Leader && answer.Term == core.Term
-            ? _pull.SentAt
-            : 0;
+    public long AskedAt(Guid from, in PullAnswer answer)
+    {
+        if (answer.Outcome != PullOutcome.Records || from != core.Leader || answer.Term != core.Term) return 0;
+        if (answer.Number < _timed.Number || answer.Number > _pull.Number) return 0;
+        long askedAt = answer.Number == _pull.Number ? _pull.SentAt : answer.IsAhead ? _timed.SentAt : 0;
+        _timed.SentAt = 0;
+        return askedAt;
+    }
 
     public void Answered(Lsn commit, long askedAt)
     {

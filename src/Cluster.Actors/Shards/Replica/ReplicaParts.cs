@@ -167,6 +167,7 @@ internal sealed class ReplicaParts
             {
                 ElectionTimeoutMicros = (long)services.Settings.ElectionTimeout.TotalMicroseconds,
                 AnswerBytesMax = services.Settings.AnswerBytesMax,
+                WindowBytesMax = MemoryBudget.Scale(16 << 20),
                 Reads = services.Settings.Reads,
                 ClockDriftPercent = services.Settings.ClockDriftPercent,
                 AllowsLevel7 = services.AllowsLevel7,

@@ -79,7 +79,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
 
         _parts.Drop(to);
         int bytes = slice.Length;
-        if (TrySend(to, answer, slice, new SliceBytes(slice))) NoteSent(to, bytes);
+        if (TrySend(to, ref answer, slice, new SliceBytes(slice))) NoteSent(to, answer, bytes, now);
         else slice.Dispose();
     }
 
@@ -87,12 +87,13 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
     {
         // Arguments are sent ahead to voters only.
         if (!_core.Configuration.IsVoter(to) || largeRecords.Refer(to, slice.First, slice.Range(0)) is not { } reference) return false;
-        TrySend(to, answer, slice, reference);
+        // The member needs several turns to join the record, so nothing is sent ahead of its next pull.
+        TrySend(to, ref answer, slice, reference);
         slice.Dispose();
         return true;
     }
 
-    private bool TrySend(Guid to, PullAnswer answer, LogSlice slice, RecordBytes bytes)
+    private bool TrySend(Guid to, ref PullAnswer answer, LogSlice slice, RecordBytes bytes)
     {
         if (!_core.TryCompleteAnswer(ref answer, slice.Last)) return false;
         (answer.DigestLsn, answer.Digest) = (slice.Last, slice.Digest);
@@ -115,12 +116,13 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
 
         if (offset + length < total) _parts.Hold(to, record, now);
         else _parts.Drop(to);
-        NoteSent(to, length);
+        NoteSent(to, answer, length, now);
         context.Send(to, new PullAnswerMessage(answer, new PartBytes(record, offset, length)));
     }
 
-    private void NoteSent(Guid to, int bytes)
+    private void NoteSent(Guid to, in PullAnswer answer, int bytes, long now)
     {
+        _core.AnswerSent(to, answer, bytes, now);
         if (_core.Configuration.IsVoter(to)) learners.End(to);
         else learners.Sent(to, bytes, _store.Log.AppendedBytes);
     }

@@ -35,6 +35,15 @@ internal sealed class DelayWindow(long bytesMin, long bytesMax, long budgetMicro
             (_timedBytes, _timedEnd, _since) = (backlog, end, now);
     }
 
+    /// <summary>
+    /// As <see cref="Filled"/>, but a larger backlog restarts the timing. On a long path the start of a burst takes as long as all of it.
+    /// </summary>
+    public void FilledOnPath(long backlog, long end, long now)
+    {
+        if (backlog > _timedBytes) _timedBytes = 0;
+        Filled(backlog, end, now);
+    }
+
     /// <summary>Returns true if a timing has ended.</summary>
     public bool Drained(long position, long now)
     {

@@ -39,4 +39,17 @@ public sealed class FreshnessTests : PartTestKit
         Assert.Equal(0, Parts.Freshness.AskedAt(Third, answer));
         Assert.Equal(0, Parts.Freshness.AskedAt(Second, answer with { Number = 6 }));
     }
+
+    [Fact]
+    public void A_reply_that_is_sent_ahead_counts_from_a_pull_that_the_leader_had_received()
+    {
+        Follow(Second);
+        var answer = new PullAnswer { Number = 8, Term = Core.Term, IsAhead = true };
+        foreach (int number in (int[])[7, 8, 9]) Parts.Freshness.PullSent(number, Now + number);
+        Assert.Equal(Now + 7, Parts.Freshness.AskedAt(Second, answer));
+
+        Parts.Freshness.PullSent(number: 10, Now + 10);
+        Assert.Equal(0, Parts.Freshness.AskedAt(Second, answer with { Number = 9 }));
+        Assert.Equal(Now + 10, Parts.Freshness.AskedAt(Second, answer with { Number = 10 }));
+    }
 }

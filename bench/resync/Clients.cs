@@ -25,6 +25,10 @@ internal sealed class Clients : IDisposable
     /// <summary>Sets values of 100 bytes, from 50 connections, until it is stopped.</summary>
     public static Clients Begin(Member node, int pipeline = 1) => Start(node, 2_000_000_000, 100, 100_000_000, pipeline);
 
+    /// <summary>The same with other values, from the node's own host.</summary>
+    public static Clients BeginBeside(Member node, int valueBytes, long keys, int pipeline) =>
+        Start(node, 2_000_000_000, valueBytes, keys, pipeline, "ip", "netns", "exec", node.Host.Namespace!);
+
     /// <summary>The rate is meaningless if the clients have exited after an error.</summary>
     public void CheckTheyWrite()
     {
@@ -45,15 +49,16 @@ internal sealed class Clients : IDisposable
         return new InvalidOperationException($"redis-benchmark ended with {_process.ExitCode}: {_said}");
     }
 
-    private static Clients Start(Member node, long count, int valueBytes, long keys, int pipeline)
+    private static Clients Start(Member node, long count, int valueBytes, long keys, int pipeline, params string[] prefix)
     {
-        string[] arguments =
+        string[] command =
         [
+            .. prefix, "redis-benchmark",
             "-h", node.Host.Address, "-p", Text(node.RespPort), "-t", "set", "-d", Text(valueBytes), "-n", Text(count), "-r", Text(keys),
             "-c", "50", "-P", Text(pipeline), "--csv",
         ];
         var process = Process.Start(
-            new ProcessStartInfo("redis-benchmark", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var clients = new Clients(process);
         process.OutputDataReceived += clients.Hear;
         process.ErrorDataReceived += clients.Hear;

@@ -2,23 +2,28 @@ using System.Globalization;
 using Cluster.Bench.Resync;
 using Cluster.Scenarios.Harness;
 
-string[] known = ["alone", "beside", "slow", "lag", "cut", "stopped"];
-int megabytes = 1024;
+string[] known = ["alone", "beside", "slow", "lag", "cut", "stopped", "far", "steady"];
+int megabytes = 1024, megabits = 100, seconds = 20;
+int[] roundTrips = [50, 300];
 int[] pipelines = [1];
 string[] only = ["alone", "beside", "lag", "cut", "stopped"];
 for (int i = 0; i < args.Length; i++)
 {
     if (args[i] == "--megabytes" && i + 1 < args.Length) megabytes = int.Parse(args[++i], CultureInfo.InvariantCulture);
-    else if (args[i] == "--pipelines" && i + 1 < args.Length)
-        pipelines = [.. args[++i].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+    else if (args[i] == "--megabits" && i + 1 < args.Length) megabits = int.Parse(args[++i], CultureInfo.InvariantCulture);
+    else if (args[i] == "--seconds" && i + 1 < args.Length) seconds = int.Parse(args[++i], CultureInfo.InvariantCulture);
+    else if (args[i] == "--pipelines" && i + 1 < args.Length) pipelines = Numbers(args[++i]);
+    else if (args[i] == "--round-trips" && i + 1 < args.Length) roundTrips = Numbers(args[++i]);
     else if (args[i] == "--only" && i + 1 < args.Length && args[i + 1].Split(',').All(known.Contains)) only = args[++i].Split(',');
     else
     {
-        Console.Error.WriteLine($"resync [--megabytes 1024] [--pipelines 1,16] [--only {string.Join(',', known)}]");
+        Console.Error.WriteLine("resync [--megabytes 1024] [--pipelines 1,16] [--round-trips 50,300] [--megabits 100] [--seconds 20] "
+            + $"[--only {string.Join(',', known)}]");
         return 2;
     }
 }
 
+if (Isolation.Enter(args) is { } code) return code;
 if (Network.WhyNot() is { } reason)
 {
     Console.Error.WriteLine(reason);
@@ -46,6 +51,13 @@ try
         if (only.Contains("cut")) Console.WriteLine(await rows.CutOffAsync(pipeline));
         if (only.Contains("stopped")) Console.WriteLine(await rows.StoppedAsync(pipeline));
     }
+
+    var far = new FarRows(cluster, megabits, seconds);
+    foreach (int roundTrip in roundTrips)
+    {
+        if (only.Contains("far")) Console.WriteLine(await far.CatchUpAsync(roundTrip));
+        if (only.Contains("steady")) Console.WriteLine(await far.SteadyAsync(roundTrip));
+    }
 }
 catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
 {
@@ -54,3 +66,5 @@ catch (Exception failure) when (failure is InvalidOperationException or TimeoutE
 }
 
 return 0;
+
+static int[] Numbers(string list) => [.. list.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];

@@ -45,6 +45,12 @@ internal sealed class Network : IDisposable
 
     public Host this[int place] => new(AddressOf(place), NamespaceOf(place));
 
+    /// <summary>The namespace of the bridge `switch`. The host at place N is attached by the device `plugN`.</summary>
+    public string Hub => _name + "-hub";
+
+    /// <summary>The address at which the hosts reach this process.</summary>
+    public string OwnAddress => $"{_subnet}.254";
+
     /// <summary>True if a partition was created since the last <see cref="Heal"/>.</summary>
     public bool IsCut { get; private set; }
 
@@ -102,8 +108,6 @@ internal sealed class Network : IDisposable
         Shell.Try("ip", "netns", "del", Hub);
     }
 
-    private string Hub => _name + "-hub";
-
     private string NamespaceOf(int place) => $"{_name}-{place}";
 
     private string AddressOf(int place) => $"{_subnet}.{place + 1}";
@@ -126,7 +130,7 @@ internal sealed class Network : IDisposable
         }
 
         Ip($"-n {Hub} link set cable master switch up");
-        Ip($"addr add {_subnet}.254/24 dev {_cable}");
+        Ip($"addr add {OwnAddress}/24 dev {_cable}");
         Ip($"link set {_cable} up");
     }
 

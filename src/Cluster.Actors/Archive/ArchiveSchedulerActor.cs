@@ -259,6 +259,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
+            _led.AllowRests(shards, _archiver.HoldsLease);
             LogProblems(shards);
             LogLosses();
             PlanSnapshots(shards);

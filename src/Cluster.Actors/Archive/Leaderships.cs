@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
@@ -46,11 +47,25 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
 
             _led[shard] = new ArchiveSource(store, new Term(leadership.Term))
             {
-                AllowsBranches = () => node.Topology?.Content.Level >= FeatureLevels.PeerRequests,
+                AllowsBranches = AllowsLevel7,
+                IsSteady = AllowsLevel7,
+                Rest = () => cell.Rest is { } rest ? new ArchiveRest(cell.Shard, rest.Term, rest.Last, rest.Through) : null,
             };
             changed = true;
         }
 
         return changed;
     }
+
+    /// <summary>Older builds restore only up to a record. A shard also needs time records until it is being archived.</summary>
+    /// <param name="holdsLease">Rests are stored in the node's lease.</param>
+    public void AllowRests(IReadOnlyList<ShardArchiveStatus> statuses, bool holdsLease)
+    {
+        var archiving = statuses.Where(static status => status.State == ShardArchiveState.Archiving).Select(static status => status.Shard);
+        HashSet<int> allowed = holdsLease && AllowsLevel7() ? [.. archiving] : [];
+        for (int shard = ShardId.Meta; shard < shards.Directory.Shards; shard++)
+            shards.Directory[shard].ArchivesRests = allowed.Contains(shard);
+    }
+
+    private bool AllowsLevel7() => node.Topology?.Content.Level >= FeatureLevels.PeerRequests;
 }

@@ -16,7 +16,11 @@ public static class ChainBuilder
     /// <param name="shard">-1 is the meta shard.</param>
     /// <param name="objects">All usable objects. Those of other shards are ignored.</param>
     /// <param name="heads">The progress that the shard's archivers reported.</param>
-    public static ShardChains Build(int shard, IEnumerable<ArchiveObject> objects, IEnumerable<ArchiveHead>? heads = null)
+    public static ShardChains Build(int shard, IEnumerable<ArchiveObject> objects, IEnumerable<ArchiveHead>? heads = null) =>
+        Build(shard, objects, heads, []);
+
+    internal static ShardChains Build(
+        int shard, IEnumerable<ArchiveObject> objects, IEnumerable<ArchiveHead>? heads, IEnumerable<ArchiveRest> rests)
     {
         var branches = objects.SelectMany(static value => value.Ranges, static (value, range) => (Object: value, Range: range))
             .Where(item => item.Range.Shard == shard).ToLookup(static item => item.Range.Branch);
@@ -27,14 +31,16 @@ public static class ChainBuilder
         {
             var uploaded = branches[branch].Min(static item => (long?)item.Object.CreatedAt) ?? long.MaxValue;
             var begun = chains is null ? long.MinValue : Math.Max(uploaded, chains.Newest?.EndTime + 1 ?? 0);
-            chains = BuildBranch(shard, branches[branch], ends[branch]) with { Branch = branch, Abandoned = chains, Begun = begun };
+            var rested = rests.Where(rest => rest.Shard == shard && rest.Branch == branch);
+            chains = BuildBranch(shard, branches[branch], ends[branch], rested) with { Branch = branch, Abandoned = chains, Begun = begun };
         }
 
         return chains!;
     }
 
     private static ShardChains BuildBranch(
-        int shard, IEnumerable<(ArchiveObject Object, ArchiveRange Range)> items, IEnumerable<ArchiveHead> heads)
+        int shard, IEnumerable<(ArchiveObject Object, ArchiveRange Range)> items, IEnumerable<ArchiveHead> heads,
+        IEnumerable<ArchiveRest> rests)
     {
         var ranges = new List<(ArchiveObject Object, ArchiveRange Range)>();
         var snapshots = new List<(ArchiveObject Object, ArchiveRange Range)>();
@@ -57,7 +63,7 @@ public static class ChainBuilder
         var holes = new HoleFinder(shard, ranges, chains, gaps).Find(heads);
         return new ShardChains(shard, chains, holes, Forks(shard, ranges, snapshots), Unreached(ranges, reached))
         {
-            LazyTimes = new(() => new ShardTimes([.. ranges, .. snapshots])),
+            LazyTimes = new(() => new ShardTimes([.. ranges, .. snapshots], rests)),
         };
     }
 

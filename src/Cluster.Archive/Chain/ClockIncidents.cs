@@ -30,7 +30,7 @@ internal static class ClockIncidents
         for (var i = points.Count - 1; i >= 0; i--)
         {
             var point = points[i];
-            var bound = i == points.Count - 1 ? point.Reading : points[i + 1].Latest - SurelyPassed(points, i + 1);
+            var bound = i == points.Count - 1 ? point.Reading : points[i + 1].Latest - SurelyPassed(points, i + 1) - point.Idle;
             point.IsSuspect |= point.Reading > bound + TimeJump.StepMicrosMax;
             point.Latest = point.IsSuspect ? bound : point.Reading;
         }
@@ -44,6 +44,7 @@ internal static class ClockIncidents
             point.Earliest = point.IsExact ? point.Stamp : Math.Min(bound, point.Latest);
             var isDated = point is { IsRaised: true, IsSuspect: false, EndsUpload: true };
             point.NextEarliest = isDated ? Math.Max(point.Earliest, point.Reading - GatherMicros) : point.Earliest;
+            point.NextEarliest += point.NextEarliest == 0 ? 0 : point.Idle;
         }
     }
 
@@ -87,14 +88,18 @@ internal static class ClockIncidents
     /// <summary>Searches outward from a backward jump until other jumps cancel it. The surplus is negative if they never do.</summary>
     private static Stretch Search(List<TimePoint> points, int back, long size, int direction)
     {
-        var (at, surplus, duration) = (back + direction, -size, 0L);
+        var (at, surplus, duration) = (back + direction, -size, points[direction > 0 ? back : back - 1].Idle);
 
         // If this leap is all that the cluster has followed, it takes a clock record to undo it. Other jumps are downtime.
         var needsRecord = direction > 0 && points[back].ExpiryOffset + Passed(points, back) is >= 0 and <= TimeJump.StepMicrosMax;
         for (; at > 0 && at < points.Count; at += direction)
         {
             if (needsRecord && points[at] is { Step: TimeStep.Jump, ExpiryOffset: null } && points[at].Lsn == points[at - 1].Lsn.Next)
+            {
+                duration += points[at].Idle;
                 continue;
+            }
+
             var passed = Passed(points, at);
             var mayHideIt = points[at] is { Step: TimeStep.Unknown, IsRaised: false } && passed >= -surplus;
             if (points[at].Step == TimeStep.Jump || mayHideIt)
@@ -103,12 +108,13 @@ internal static class ClockIncidents
                 duration += passed;
             if (surplus >= 0)
                 break;
+            duration += points[direction > 0 ? at : at - 1].Idle;
         }
 
         return new Stretch(at, surplus, duration);
     }
 
-    private static long Passed(List<TimePoint> points, int at) => points[at].Reading - points[at - 1].Reading;
+    private static long Passed(List<TimePoint> points, int at) => points[at].Reading - points[at - 1].LastReading;
 
     private static long SurelyPassed(List<TimePoint> points, int at) =>
         points[at].Step == TimeStep.Continuous || IsMeasured(points, at) ? Passed(points, at) - points[at].Leap : 0;

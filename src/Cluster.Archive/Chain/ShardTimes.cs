@@ -23,9 +23,9 @@ public sealed class ShardTimes
     private readonly List<TimePoint> _points;
     private readonly List<Lsn> _lsns;
 
-    internal ShardTimes(IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges)
+    internal ShardTimes(IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges, IEnumerable<ArchiveRest> rests)
     {
-        _points = TimePoints.Of(ranges);
+        _points = TimePoints.Of(ranges, rests);
         _lsns = _points.ConvertAll(static point => point.Lsn);
         ClockIncidents.Judge(_points);
     }
@@ -80,7 +80,11 @@ public sealed class ShardTimes
     public long PassedSince(Lsn lsn) => Enumerable.Range(1, _points.Count - 1)
         .Where(i => _lsns[i - 1] >= lsn && _points[i].Step != TimeStep.Jump)
         .Where(i => _points[i].Step == TimeStep.Continuous || !(_points[i].IsSuspect || _points[i - 1].IsSuspect))
-        .Sum(i => _points[i].Reading - _points[i - 1].Reading);
+        .Sum(i => _points[i].Reading - _points[i - 1].LastReading)
+        + _points.Where(point => point.Lsn >= lsn).Sum(static point => point.Idle);
+
+    /// <inheritdoc cref="TimePoint.Idle"/>
+    internal long IdleAfter(Lsn lsn) => _lsns.BinarySearch(lsn) is >= 0 and var at ? _points[at].Idle : 0;
 
     /// <summary>The clock jumps between that record and the next one that a side object dates.</summary>
     public bool JumpsAfter(Lsn lsn) => _points.ElementAtOrDefault(IndexThrough(lsn) + 1)?.Step == TimeStep.Jump;

@@ -21,7 +21,13 @@ internal sealed class TimePoint(Lsn lsn, long stamp)
     /// <summary>What the cluster's clock showed.</summary>
     public long Reading => UploadedAt ?? stamp;
 
-    /// <summary>How the clock moved since the previous point.</summary>
+    /// <summary>Time that surely passed after the record and before the next one, as if time records had filled it.</summary>
+    public long Idle { get; set; }
+
+    /// <summary>What the cluster's clock showed after the idle time.</summary>
+    public long LastReading => Reading + Idle;
+
+    /// <summary>How the clock moved since the previous point and its idle time.</summary>
     public TimeStep Step { get; set; }
 
     /// <summary>The clock may have been wrong.</summary>

@@ -17,12 +17,13 @@ internal static class TimePoints
     /// <summary>A tail of this size may have left committed records to the next one.</summary>
     private const long FullTailBytes = 16 << 20;
 
-    public static List<TimePoint> Of(IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges)
+    public static List<TimePoint> Of(IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges, IEnumerable<ArchiveRest> rests)
     {
         var byLsn = new SortedDictionary<Lsn, TimePoint>();
         foreach (var (value, range) in ranges)
             Add(byLsn, value, range);
         AddLeaps(byLsn, ranges);
+        AddIdleTimes(byLsn, ranges, rests);
 
         // Inside a raised stretch only the ends of uploads are dated.
         var points = new List<TimePoint>();
@@ -80,6 +81,30 @@ internal static class TimePoints
         }
     }
 
+    /// <summary>A lease shows the rest at the end of a term. Within a steady term the next record shows it.</summary>
+    private static void AddIdleTimes(
+        SortedDictionary<Lsn, TimePoint> points, IReadOnlyList<(ArchiveObject Object, ArchiveRange Range)> ranges,
+        IEnumerable<ArchiveRest> rests)
+    {
+        foreach (var rest in rests)
+            Extend(rest.Last, rest.Through);
+        foreach (var (_, range) in ranges.Where(static item => item.Range.IsSteady))
+        {
+            foreach (var lsn in (range.Jumps ?? []).Select(static jump => jump.Lsn).Append(range.First))
+            {
+                var opensTerm = range.Terms.Any(start => start.First == lsn && start.Term != range.TermBefore);
+                if (!opensTerm && points.TryGetValue(lsn, out var next))
+                    Extend(lsn - 1, next.Stamp - next.Leap - TimeJump.StepMicrosMax / 2);
+            }
+        }
+
+        void Extend(Lsn lsn, long through)
+        {
+            if (points.TryGetValue(lsn, out var point) && !point.IsRaised)
+                point.Idle = Math.Max(point.Idle, through - point.Stamp);
+        }
+    }
+
     private static void ReviewRaised(List<TimePoint> points)
     {
         for (var end = points.Count - 1; end >= 0; end--)
@@ -113,7 +138,7 @@ internal static class TimePoints
             var (before, point) = (points[i - 1], points[i]);
             while (waiting.TryPeek(out var range) && range.First <= before.Lsn)
                 listedThrough = Lsn.Max(listedThrough, waiting.Dequeue().Last);
-            var passed = point.Reading - before.Reading;
+            var passed = point.Reading - before.LastReading;
             if (passed < 0 || point.Leap != 0 || passed / (point.Lsn - before.Lsn) > TimeJump.StepMicrosMax)
                 point.Step = TimeStep.Jump;
             else if (!before.IsRaised && !point.IsRaised && (passed <= TimeJump.StepMicrosMax || listedThrough >= point.Lsn))

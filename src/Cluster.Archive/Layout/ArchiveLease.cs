@@ -34,6 +34,9 @@ public sealed class ArchiveLease(
 
     private const int BytesMax = 1 << 20;
 
+    /// <summary>Only a lease shows that a term ended in a rest. Without it the rest counts as downtime.</summary>
+    private const int RestsPerShard = 4;
+
     private readonly string _name = root + ArchiveNames.Lease(node);
     private string? _tag;
     private long _renewal;
@@ -41,6 +44,7 @@ public sealed class ArchiveLease(
     private string? _seenTag;
     private long _seenSince;
     private IReadOnlyList<ArchiveHead> _found = [];
+    private IReadOnlyList<ArchiveRest> _rests = [];
 
     public bool IsHeld => _heldSince is { } since && time.GetElapsedTime(since) < Duration;
 
@@ -83,6 +87,14 @@ public sealed class ArchiveLease(
         _tag = null;
     }
 
+    /// <summary>Later renewals store these too. A rest replaces an earlier one of its term.</summary>
+    internal void Keep(IEnumerable<ArchiveRest> rests) => _rests =
+    [
+        .. _rests.Concat(rests).GroupBy(static rest => rest.Shard).OrderBy(static ofShard => ofShard.Key).SelectMany(static ofShard =>
+            ofShard.OrderByDescending(static rest => (rest.Branch, rest.Last, rest.Through))
+                .DistinctBy(static rest => (rest.Branch, rest.Term)).Take(RestsPerShard)),
+    ];
+
     /// <summary>Checks whether the lease can be taken now, and stores the tag to replace (null if there is no lease).</summary>
     private async Task<LeaseOutcome> LookAsync(CancellationToken cancellation)
     {
@@ -103,6 +115,7 @@ public sealed class ArchiveLease(
 
         _renewal = Math.Max(_renewal, found?.Renewal ?? 0);
         _found = found?.Heads ?? [];
+        Keep(found?.Rests ?? []);
         if (found is not null && (found.Process == process || found.Process == Guid.Empty || ended?.Contains(found.Process) == true))
         {
             _tag = tag;
@@ -130,6 +143,7 @@ public sealed class ArchiveLease(
         Renewal = ++_renewal,
         DurationMs = (long)Duration.TotalMilliseconds,
         RenewedAt = time.GetUtcNow().ToUnixTimeMilliseconds() * 1000,
+        Rests = _rests,
 
         // Keep the heads of shards that other nodes now lead: those records must remain in the archive.
         Heads = [.. heads.Concat(_found.Where(found => !heads.Any(head => head.Shard == found.Shard))).OrderBy(static head => head.Shard)],

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>An archiver's permanent statement of how far a shard has been archived.</summary>
@@ -8,6 +10,14 @@ public readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest)
 {
     /// <inheritdoc cref="ArchiveRange.Branch"/>
     internal int Branch { get; init; }
+}
+
+/// <summary>No record after <paramref name="Last"/> was written until <paramref name="Through"/>, on the clock that stamped it.</summary>
+/// <param name="Term">Of the leader that has proven it.</param>
+internal readonly record struct ArchiveRest(int Shard, Term Term, Lsn Last, long Through)
+{
+    /// <inheritdoc cref="ArchiveRange.Branch"/>
+    public int Branch { get; init; }
 }
 
 /// <summary>
@@ -34,6 +44,8 @@ public sealed record ArchiveLeaseDocument
 
     public required IReadOnlyList<ArchiveHead> Heads { get; init; }
 
+    internal IReadOnlyList<ArchiveRest> Rests { get; init; } = [];
+
     public string Name => ArchiveNames.Lease(Node);
 
     public byte[] Encode() => SealedJson.Seal(Format, writer =>
@@ -56,6 +68,8 @@ public sealed record ArchiveLeaseDocument
         }
 
         writer.WriteEndArray();
+        if (Rests.Count > 0)
+            WriteRests(writer);
     });
 
     public static ArchiveLeaseDocument Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, name, root =>
@@ -74,7 +88,27 @@ public sealed record ArchiveLeaseDocument
             DurationMs = root.GetProperty("durationMs").GetInt64(),
             RenewedAt = root.GetProperty("renewedAt").GetInt64(),
             Heads = heads,
+            Rests = root.TryGetProperty("rests", out var rests) ? [.. rests.EnumerateArray().Select(ReadRest)] : [],
         };
         return lease.Name == name ? lease : throw new ArchiveException(name, $"it was written as {lease.Name} and then copied or renamed");
     });
+
+    private static ArchiveRest ReadRest(JsonElement entry) => entry.GetArrayLength() == 5
+        ? new(entry[0].GetInt32(), new Term(entry[2].GetInt64()), new Lsn(entry[3].GetInt64()), entry[4].GetInt64())
+            { Branch = entry[1].GetUInt16() }
+        : throw new FormatException("a rest must have five values");
+
+    private void WriteRests(Utf8JsonWriter writer)
+    {
+        writer.WriteStartArray("rests");
+        foreach (var rest in Rests)
+        {
+            writer.WriteStartArray();
+            foreach (var value in (ReadOnlySpan<long>)[rest.Shard, rest.Branch, rest.Term.Value, rest.Last.Value, rest.Through])
+                writer.WriteNumberValue(value);
+            writer.WriteEndArray();
+        }
+
+        writer.WriteEndArray();
+    }
 }

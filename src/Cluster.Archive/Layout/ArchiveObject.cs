@@ -123,6 +123,9 @@ public sealed record ArchiveRange
     /// <summary>Every discontinuity between its timestamps, ascending. Null if the side object does not list them.</summary>
     public IReadOnlyList<TimeJump>? Jumps { get; init; }
 
+    /// <summary>Within a term its timestamps leap only at clock records. So any other step forward is idle time.</summary>
+    internal bool IsSteady { get; init; }
+
     /// <summary>The offsets set by its clock records, in LSN order. A snapshot lists the offset at its end, unless that is 0.</summary>
     public IReadOnlyList<ExpiryOffsetChange> ExpiryOffsets { get; init; } = [];
 

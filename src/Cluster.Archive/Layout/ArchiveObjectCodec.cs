@@ -115,6 +115,8 @@ public static class ArchiveObjectCodec
 
     private static void WriteTimes(Utf8JsonWriter writer, ArchiveRange range)
     {
+        if (range.IsSteady)
+            writer.WriteBoolean("steady", true);
         if (range.Jumps is not null)
         {
             writer.WriteStartArray("jumps");
@@ -154,6 +156,7 @@ public static class ArchiveObjectCodec
         Last = new Lsn(element.GetProperty("last").GetInt64()),
         FirstTime = element.GetProperty("firstTime").GetInt64(),
         LastTime = element.GetProperty("lastTime").GetInt64(),
+        IsSteady = element.TryGetProperty("steady", out var steady) && steady.GetBoolean(),
         Jumps = element.TryGetProperty("jumps", out var jumps) ? ReadAll(jumps, ReadJump) : null,
         ExpiryOffsets = element.TryGetProperty("expiryOffsets", out var offsets)
             ? ReadAll(offsets, static pair => new ExpiryOffsetChange(new Lsn(pair[0].GetInt64()), pair[1].GetInt64()))

@@ -9,7 +9,7 @@ namespace Cluster.Storage.Archive.Layout;
 /// <param name="After">Its own timestamp, µs.</param>
 public readonly record struct TimeJump(Lsn Lsn, long Before, long After)
 {
-    /// <summary>Twice the interval at which an archived shard commits a time record. Part of the format.</summary>
+    /// <summary>Twice the interval at which an idle shard proves that its archive is complete. Part of the format.</summary>
     public const long StepMicrosMax = 20_000_000;
 }
 

@@ -101,7 +101,7 @@ public static class ArchiveRestore
             Root = options.Root,
             Request = request.ToString(),
             KeepExpired = options.KeepExpired,
-            Moment = request.Time ?? plan.Shards.Max(static shard => shard.ThroughTime ?? 0),
+            Moment = request.Time ?? plan.Shards.Max(static shard => shard.CompleteTime),
             Phase = RestorePhase.Filling,
             Cluster = NewCluster(planning.Catalog, options),
             Shards = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Through!.Value),

@@ -52,7 +52,7 @@ public sealed record RestoreOptions : RestoredFolderOptions
     public Func<int, IReadOnlyList<ArchivedHashSlots>>? HashSlots { get; init; }
 
     /// <summary>
-    /// How long to wait for a very recent target time, which a running cluster archives within about ten seconds. Zero rejects it
+    /// How long to wait for a very recent target time, which a running cluster archives within twenty seconds. Zero rejects it
     /// immediately.
     /// </summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(30);

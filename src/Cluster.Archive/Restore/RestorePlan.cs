@@ -49,6 +49,11 @@ public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyLi
 
     public IfUncertain IfUncertain { get; init; }
 
+    /// <summary>For a restore of everything: for how long the shard is known to have rested after its last record, µs.</summary>
+    internal long Idle { get; init; }
+
+    internal long CompleteTime => (ThroughTime ?? 0) + Idle;
+
     /// <summary>The number of bytes to download.</summary>
     public long StoredBytes
     {
@@ -94,8 +99,8 @@ public sealed record RestorePlan(
     /// <summary>The restored moment on the clock that stamped the shard's last record, µs. Busy shards date an idle one.</summary>
     public long MomentOf(ShardRestorePlan shard)
     {
-        var own = shard.ThroughTime ?? 0;
-        var near = Shards.Select(static other => other.ThroughTime ?? 0).Where(time => time - own <= TimeJump.StepMicrosMax);
+        var own = shard.CompleteTime;
+        var near = Shards.Select(static other => other.CompleteTime).Where(time => time - own <= TimeJump.StepMicrosMax);
         return Math.Max(own, shard.Time ?? near.Max());
     }
 

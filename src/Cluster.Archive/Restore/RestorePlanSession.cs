@@ -40,7 +40,7 @@ public sealed class RestorePlanSession(
         PlanAsync(request, exact: true, cancellation);
 
     /// <summary>
-    /// Also waits for a very recent target time, which a running cluster archives within about ten seconds. Waits until at most
+    /// Also waits for a very recent target time, which a running cluster archives within twenty seconds. Waits until at most
     /// <paramref name="patience"/> after the target, by the local clock. Calls <paramref name="waiting"/> once if it waits.
     /// </summary>
     public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting,
@@ -59,7 +59,7 @@ public sealed class RestorePlanSession(
             if (!reported)
                 waiting?.Invoke(
                     $"{RestorePlanner.Moment(time)} is not archived by all shards yet, "
-                    + "which takes a running cluster about ten seconds: "
+                    + "which takes a running cluster up to twenty seconds: "
                     + $"waiting for up to {Math.Ceiling((patience - age).TotalSeconds)} s");
             reported = true;
             await Task.Delay(LookInterval, retries.Time, cancellation).ConfigureAwait(false);

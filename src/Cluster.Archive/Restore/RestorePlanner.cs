@@ -9,8 +9,8 @@ namespace Cluster.Storage.Archive.Restore;
 /// Invariants:
 /// P1 For each shard, a valid plan reads a snapshot or the first record, then every record up to the target.
 /// P2 The latest start that reaches the target is used, because it needs the least reading.
-/// P3 A shard reaches a time only if its chain has a record at or after that time. Otherwise it is not known to be complete, and the time
-///   is out of range. Idle shards commit time records for this purpose.
+/// P3 A shard reaches a time only if its chain has a record at or after that time, or ends in a rest that lasts until then. Otherwise it
+///   is not known to be complete, and the time is out of range.
 /// P4 A target time is true time (<see cref="ShardTimes"/>). If that leaves a choice of records, the plan reads all of them.
 /// </summary>
 public static class RestorePlanner
@@ -81,7 +81,7 @@ public static class RestorePlanner
             .ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture);
 
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanLatest(ShardChains shard) => shard.Newest is { } newest
-        ? (new ShardRestorePlan(shard.Shard, newest, newest.Steps, newest.End, null), null)
+        ? (new ShardRestorePlan(shard.Shard, newest, newest.Steps, newest.End, null) { Idle = shard.Times.IdleAfter(newest.End) }, null)
         : (null, NoStart(shard));
 
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanRecord(ShardChains shard, Lsn lsn)
@@ -133,7 +133,7 @@ public static class RestorePlanner
         var first = target.IfUncertain == IfUncertain.Later ? upper : lower;
         var last = target.IfUncertain == IfUncertain.Earlier ? lower : upper;
         var chain = Last(shard, item => item.StartMark.Lsn <= first.After
-            && (item.End >= last.Through || (item.End == last.After && item.EndTime == time)));
+            && (item.End >= last.Through || (item.End == last.After && IsCompleteAt(item))));
         if (chain is not null)
         {
             var steps = Cut(chain, step => step.After < last.Through);
@@ -149,13 +149,16 @@ public static class RestorePlanner
             + "or from the next snapshot on.";
         return (null, new(RestoreObstacle.InHole, shard.Shard, text, hole));
 
+        bool IsCompleteAt(ArchiveChain item) =>
+            item.EndTime == time || (times.IdleAfter(item.End) > 0 && (target.TimeMax ?? time) <= times.CompleteThrough(item.End));
+
         (ShardRestorePlan?, RestoreProblem?) OutOfRange(RestoreObstacle obstacle, string side)
         {
             var range = possible is { IsEmpty: false } all
                 ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}"
                 : "there is no point in time to which all shards can be restored";
             var advice = obstacle == RestoreObstacle.TooLate
-                ? " The archive of a running cluster lags by about ten seconds. --latest restores everything that is archived."
+                ? " The archive of a running cluster lags by ten to twenty seconds. --latest restores everything that is archived."
                 : "";
             if (times.Uncertain().Any())
                 advice += " The cluster's clock was set back; if it was right before that, add --if-uncertain stamped.";

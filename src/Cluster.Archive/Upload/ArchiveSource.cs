@@ -29,6 +29,12 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>False while the shard may get a leader that knows no branches, and would continue the abandoned one.</summary>
     public Func<bool> AllowsBranches { get; init; } = static () => true;
 
+    /// <inheritdoc cref="ArchiveRange.IsSteady"/>
+    internal Func<bool> IsSteady { get; init; } = static () => false;
+
+    /// <summary>The newest rest that the shard has proven here, without its branch.</summary>
+    internal Func<ArchiveRest?> Rest { get; init; } = static () => null;
+
     /// <summary>The end of the log, committed or not.</summary>
     internal Lsn Last => store.LastLsn;
 
@@ -137,7 +143,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
 
         writer.Finish();
         end = new LogPoint(writer.Last, writer.Digest, writer.Term);
-        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch };
+        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch, IsSteady = IsSteady() };
     }
 
     /// <summary>

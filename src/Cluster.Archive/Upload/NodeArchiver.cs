@@ -52,6 +52,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// </summary>
     public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
 
+    internal bool HoldsLease => _lease?.IsHeld == true;
+
     /// <summary>The clock that dates its objects, µs since 1970.</summary>
     public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
@@ -78,7 +80,10 @@ public sealed class NodeArchiver : IAsyncDisposable
     public async Task RenewLeaseAsync(CancellationToken cancellation)
     {
         await OpenAsync(cancellation).ConfigureAwait(false);
+        var rests = KeepRests(_lease!);
         _leaseOutcome = await _lease!.RenewAsync(Heads(), cancellation).ConfigureAwait(false);
+        if (_leaseOutcome == LeaseOutcome.Held)
+            rests.ForEach(static stored => stored.Shard.RestStored(stored.Value));
     }
 
     /// <summary>Finds the resume position of newly led shards.</summary>
@@ -261,8 +266,10 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>Releases the lease, so that the node's next process need not wait for it to expire.</summary>
     public async Task ReleaseAsync(CancellationToken cancellation)
     {
-        if (_lease is { } lease)
-            await lease.ReleaseAsync(Heads(), cancellation).ConfigureAwait(false);
+        if (_lease is not { } lease)
+            return;
+        KeepRests(lease);
+        await lease.ReleaseAsync(Heads(), cancellation).ConfigureAwait(false);
     }
 
     public async ValueTask DisposeAsync()
@@ -294,6 +301,19 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     private List<ShardProgress> Archiving() => [.. Select(static led => led.Progress is not null).Select(static led => led.Progress!)];
+
+    private List<(ShardProgress Shard, ArchiveRest Value)> KeepRests(ArchiveLease lease)
+    {
+        var rests = new List<(ShardProgress Shard, ArchiveRest Value)>();
+        foreach (var shard in Archiving())
+        {
+            if (shard.Rest is { } rest)
+                rests.Add((shard, rest));
+        }
+
+        lease.Keep(rests.Select(static kept => kept.Value));
+        return rests;
+    }
 
     /// <summary>The last record that this process knows to be archived.</summary>
     private Lsn HeadOf(ArchivingShard led)

@@ -39,7 +39,7 @@ internal sealed class ShardProgress
 
     public LogPoint Head { get; private set; }
 
-    /// <summary>The head record's timestamp in µs since 1970; 0 if unknown.</summary>
+    /// <summary>The head record's timestamp or the end of a stored rest, in µs since 1970; 0 if unknown.</summary>
     public long HeadTime { get; private set; }
 
     public LogPoint Next { get; private set; }
@@ -64,6 +64,16 @@ internal sealed class ShardProgress
 
     /// <summary>This shard's last tail upload error.</summary>
     public string? TailProblem { get; set; }
+
+    /// <summary>The rest that follows the head, if this leader has proven one.</summary>
+    public ArchiveRest? Rest =>
+        Source.Rest() is { } rest && rest.Term == Source.Term && rest.Last == Head.Lsn ? rest with { Branch = Source.Branch } : null;
+
+    public void RestStored(ArchiveRest rest)
+    {
+        lock (_lock)
+            HeadTime = rest.Last == Head.Lsn ? Math.Max(HeadTime, rest.Through) : HeadTime;
+    }
 
     /// <summary>Records that a tail starting after <paramref name="from"/> has been stored.</summary>
     public void TailStored(LogPoint from, LogPoint end, ArchiveRange range)

@@ -33,6 +33,8 @@ public sealed class ArchiveCatalog
 
     public IReadOnlyList<ArchiveHead> Heads { get; private set; } = [];
 
+    internal IReadOnlyList<ArchiveRest> Rests { get; private set; } = [];
+
     public IReadOnlyList<ArchiveFinding> Findings => _findings;
 
     /// <summary>All expected or present shards, the meta shard first.</summary>
@@ -136,7 +138,7 @@ public sealed class ArchiveCatalog
         .Concat(Heads.Select(static head => (head.Shard, End: (head.Branch, Last: head.Lsn))))
         .GroupBy(static item => item.Shard).ToDictionary(static ends => ends.Key, static ends => ends.Max(static item => item.End));
 
-    public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads);
+    public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads, Rests);
 
     /// <summary>The findings from each shard's chains of usable objects.</summary>
     public List<ArchiveFinding> ChainFindings()
@@ -185,6 +187,7 @@ public sealed class ArchiveCatalog
     {
         var objects = new List<ArchiveObject>();
         var heads = new List<ArchiveHead>();
+        var rests = new List<ArchiveRest>();
         var referenced = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (name, bytes) in listed)
         {
@@ -199,6 +202,7 @@ public sealed class ArchiveCatalog
                     break;
                 case ArchiveLeaseDocument lease:
                     heads.AddRange(lease.Heads);
+                    rests.AddRange(lease.Rests);
                     break;
                 case ArchiveInfo info:
                     if (info.ClusterId != Root.Cluster || info.Generation != Root.Generation)
@@ -223,6 +227,7 @@ public sealed class ArchiveCatalog
 
         Objects = objects;
         Heads = heads;
+        Rests = rests;
     }
 
     private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> referenced)

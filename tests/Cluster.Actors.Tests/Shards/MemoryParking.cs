@@ -75,6 +75,8 @@ internal sealed class MemoryParking : IDisposable
 
         public ParkedContact Leave(Guid node, int shard) => owner._pairs[(self, node)].Leave(shard);
 
+        public ParkedContact Contact(Guid node, int shard) => owner._pairs[(self, node)].Contact(shard);
+
         public void Disturb(int shard)
         {
             foreach (var ((from, _), pair) in owner._pairs)

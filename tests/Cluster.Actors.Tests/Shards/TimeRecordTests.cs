@@ -5,6 +5,28 @@ namespace Cluster.Actors.Tests.Shards;
 
 public sealed class TimeRecordTests : ShardTestKit
 {
+    [Theory, InlineData(1), InlineData(3)]
+    public async Task An_idle_shard_whose_archive_stores_rests_appends_nothing_and_stays_parked(int nodes)
+    {
+        using var shards = new TestShards(Sys, nodes, static settings => settings with
+        {
+            TimeRecordInterval = TimeSpan.FromMilliseconds(50), ParkAfter = TimeSpan.FromMilliseconds(50),
+            ElectionTimeout = TimeSpan.FromSeconds(3),
+        }, parking: true);
+        shards.StartAll();
+        foreach (var node in shards.Nodes) node.Cell.ArchivesRests = true;
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
+        await Until(() =>
+            shards.Nodes.All(node => node.Cell.Parked) && shards.Leader is { } one && one.Cell.Rest?.Last == one.Store.LastLsn);
+        var leader = shards.Leader!;
+        var (first, parkings, sent) = (leader.Cell.Rest!, leader.Cell.Counters.Parkings, shards.Network.Sent);
+
+        await Until(() => leader.Cell.Rest!.Through > first.Through + 2_000_000);
+
+        Assert.All(shards.Nodes, node => Assert.Equal((true, first.Last), (node.Cell.Parked, node.Store.LastLsn)));
+        Assert.Equal((parkings, sent), (leader.Cell.Counters.Parkings, shards.Network.Sent));
+    }
+
     [Fact]
     public async Task A_parked_shard_commits_time_records_and_ends_old_segments()
     {

@@ -43,6 +43,7 @@ internal static class BugHunt
             (PlantedBug.LeaseFromReceiveTime or PlantedBug.HintHonouredUnderLease, _) => options with { Reads = ReadMode.Lease },
             (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
+            (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
             (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },
             (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },

@@ -21,6 +21,11 @@ internal sealed class ClockChecker(SimulatedWorld world)
     /// <summary>False after the exception has occurred.</summary>
     public bool IsTimeKnowable { get; private set; } = true;
 
+    /// <summary>Every replica so far has run on a cluster time within the permitted skew of the true time.</summary>
+    public bool StayedWithinSkew { get; private set; } = true;
+
+    public void Uses(NodeProcess process) => StayedWithinSkew &= !process.Clocks.IsAgreed || Math.Abs(ErrorOf(process)) < SkewMaxMicros;
+
     public long ErrorOf(NodeProcess process) => process.Clocks.Hybrid.Now - SimulatedWorld.EpochMicros - world.Loop.Now;
 
     /// <summary>The node starts and will compare the clocks of these nodes.</summary>

@@ -31,6 +31,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
 
     public RecordPath Committed { get; } = new(shard.Records.Root);
 
+    public RestChecker Rests => field ??= new RestChecker(world, Committed, _leaders);
+
     public SessionChecker Sessions { get; } = new(world);
 
     public int Elections => _leaders.Count;
@@ -92,6 +94,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         record.IsEviction = _evictions.Check(record);
         _evictions.Apply(record);
         _writes.Committed(record);
+        Rests.Committed(record);
         _fields.Committed(record);
         _pages.Committed(record);
         world.Databases.Committed(shard, record);

@@ -77,7 +77,7 @@ public sealed class PullWindowTests
     }
 
     [Fact]
-    public void A_follower_below_level_7_gets_one_reply_per_pull()
+    public void Below_level_7_a_follower_gets_one_reply_per_pull()
     {
         Start(50_000, 12_500_000, Defaults with { AllowsLevel7 = static () => false });
         Lead(core => core.LeaderAppended(core.Last + 5_000, _leader.Now));
@@ -103,11 +103,11 @@ public sealed class PullWindowTests
         Assert.Equal(_leader.Core.Last, _follower.Core.Last);
     }
 
-    private void Start(long roundTripMicros, long bytesPerSecond, ReplicaSettings? ofFollower = null)
+    private void Start(long roundTripMicros, long bytesPerSecond, ReplicaSettings? settings = null)
     {
         (_roundTripMicros, _bytesPerSecond) = (roundTripMicros, bytesPerSecond);
-        _leader = new TestReplica(TestReplica.Voters(2), 0, settings: Defaults).Elect();
-        _follower = new TestReplica(TestReplica.Voters(2), 1, settings: ofFollower ?? Defaults) { Now = _leader.Now };
+        _leader = new TestReplica(TestReplica.Voters(2), 0, settings: settings ?? Defaults).Elect();
+        _follower = new TestReplica(TestReplica.Voters(2), 1, settings: settings ?? Defaults) { Now = _leader.Now };
         Lead(core => core.LinkRestored(_follower.Node, _leader.Now));
         Run(2_000_000);
     }

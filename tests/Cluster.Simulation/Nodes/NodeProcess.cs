@@ -70,6 +70,8 @@ internal sealed class NodeProcess
 
     public bool IsPaused => _isPaused;
 
+    public ShardCell CellOf(ShardGroup shard) => _directory[shard.Id];
+
     public void StartActors()
     {
         Links = new SimulatedLinks(_world, this);

@@ -26,6 +26,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         (_world, Process, Shard, Local) = (world, process, shard, local);
         Checker = shard.Replicas[Node.Index];
         Host = new ShardHost(services with { AdjustCore = Starting, EffectObserver = Observe }, local, this, this);
+        process.CellOf(shard).ArchivesRests = world.Settings.ArchivesRests;
         Host.Start();
     }
 
@@ -123,6 +124,8 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
             _unanswered.Add(request.ReplyTo);
         bool wasLost = message is ShardInbound { Message: LeaderNotice or NotAMemberMessage or RollCallMessage }
             && Core is null && PrivateState.IsLost(Host);
+        _world.Clocks.Uses(Process);
+        var restBefore = Process.CellOf(Shard).Rest;
         if (!Host.Receive(message))
             _world.Fail($"{this}: does not handle {message}");
         if (Host.Failure is { } failure)
@@ -136,6 +139,8 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         }
 
         Checker.AfterMessage(this);
+        if (Process.CellOf(Shard).Rest is { } rest && !ReferenceEquals(rest, restBefore))
+            Shard.Checker.Rests.Published(this, rest);
         _world.Bugs?.AfterMessage(this);
         _world.Mix(this);
         Current = null;

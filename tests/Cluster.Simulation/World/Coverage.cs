@@ -60,6 +60,7 @@ internal sealed class Coverage
     public long SlotsCreated, SlotsAdvanced, SlotsInvalidated, SlotsDropped, SlotReads, SlotEvents, SlotManagersDied, SlotOrdersOutdated;
 
     // Clocks.
+    public long Rests, RestsWhileParked;
     public long SeedsWithClockFaults, ClockJumps, ClocksReportedWrong, LeapsOfAllClocks, LeapsFollowed, ClockRecords;
     public long StartsFromWallClocks, TimeUnknowable;
 

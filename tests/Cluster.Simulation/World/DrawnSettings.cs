@@ -57,6 +57,9 @@ internal sealed class DrawnSettings
             BalanceLeadersAfter = TimeSpan.FromSeconds(random.Between(2, 10)),
             TimeRecordInterval = TimeSpan.FromSeconds(isWild && random.Chance(0.2) ? 1 : 0),
         };
+        ArchivesRests = options.Rests ?? (_electsEarly && isWild && options.Seed % 3 != 1);
+        if (ArchivesRests)
+            Shards = Shards with { TimeRecordInterval = TimeSpan.FromMilliseconds(300) };
         if (options.Evicts ?? (isWild && options.Seed % 7 is 1 or 5))
         {
             bool isVolatile = random.Chance(0.25);
@@ -79,6 +82,8 @@ internal sealed class DrawnSettings
     public SlotPolicies Slots { get; } = new();
 
     public bool Parks { get; }
+
+    public bool ArchivesRests { get; }
 
     public bool DamagesFiles { get; }
 

@@ -70,6 +70,9 @@ internal sealed record SimulationOptions
     /// <summary>Idle shards are parked.</summary>
     public bool? Parks { get; init; }
 
+    /// <summary>Idle shards prove rests, as they do for an archive.</summary>
+    public bool? Rests { get; init; }
+
     /// <summary>There is a meta shard, and its planner moves replicas.</summary>
     public bool? Places { get; init; }
 

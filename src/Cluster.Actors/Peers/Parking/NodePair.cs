@@ -89,6 +89,12 @@ internal sealed partial class NodePair(Action news)
         return true;
     }
 
+    /// <summary>The contact that heartbeats have proven so far.</summary>
+    public ParkedContact Contact(int shard)
+    {
+        lock (_lock) return _parked.TryGetValue(shard, out var parked) ? Credits(shard, parked) : default;
+    }
+
     /// <summary>Unparks the replica and returns the contact that heartbeats have proven so far (N1).</summary>
     public ParkedContact Leave(int shard)
     {

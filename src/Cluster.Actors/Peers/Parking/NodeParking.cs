@@ -41,6 +41,8 @@ internal sealed class NodeParking(TimeProvider time) : IShardParking
         return _pairs.TryGetValue(node, out var pair) ? pair.Leave(shard) : default;
     }
 
+    public ParkedContact Contact(Guid node, int shard) => _pairs.TryGetValue(node, out var pair) ? pair.Contact(shard) : default;
+
     public void Disturb(int shard)
     {
         if (shard + 1 >= _parked.Length || !Volatile.Read(ref _parked[shard + 1])) return;

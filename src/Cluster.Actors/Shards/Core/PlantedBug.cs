@@ -60,4 +60,7 @@ internal enum PlantedBug : byte
 
     /// <summary>A reply that was sent ahead is applied although a reply before it is missing.</summary>
     AheadAnswerSkipsGap = 50,
+
+    /// <summary>An idle leader calls its log complete up to now, although it may have been deposed.</summary>
+    RestWithoutMajority = 51,
 }

@@ -39,6 +39,11 @@ public sealed partial class ReplicaCore
         return _readRequested;
     }
 
+    /// <summary>A time at which no later leader existed, because a majority was still in this term. Only for a leader.</summary>
+    internal long LedAt(long now) => _settings.Planted == PlantedBug.RestWithoutMajority
+        ? now
+        : Math.Min(now, MajorityOf(static member => member.Echo, long.MaxValue) - _stampLead);
+
     /// <summary>A read waits and this voter has not yet returned a stamp that would count for it.</summary>
     private bool ReadsWaitFor(MemberProgress member) =>
         member.IsVoter && _readRequested > _readConfirmed && member.Echo <= _readRequested;

@@ -38,7 +38,7 @@ public sealed record ShardSettings
     /// <summary>An elected leader transfers leadership to the placement's preferred leader after this time. Zero disables that.</summary>
     public TimeSpan BalanceLeadersAfter { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>An idle shard appends a time record at this interval, for its archive. Zero disables that.</summary>
+    /// <summary>An idle shard proves at this interval that its archive is complete. Zero disables that.</summary>
     public TimeSpan TimeRecordInterval { get; init; }
 
     /// <summary>The next time record ends a segment of this age. With zero, segments end only by size.</summary>

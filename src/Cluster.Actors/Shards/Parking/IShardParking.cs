@@ -11,6 +11,9 @@ public interface IShardParking
     /// <summary>Stops vouching. Returns the last contact with that node's replica.</summary>
     ParkedContact Leave(Guid node, int shard);
 
+    /// <summary>As <see cref="Leave"/>, but the replica stays parked.</summary>
+    internal ParkedContact Contact(Guid node, int shard) => default;
+
     /// <summary>The shard has work. No heartbeat vouches for it until it has handled that work. This call is cheap.</summary>
     void Disturb(int shard);
 }

@@ -80,6 +80,12 @@ internal sealed class ReplicaParking(ReplicaContext context, IShardParking? hear
         else Resume(now);
     }
 
+    /// <summary>Gives a parked leader's core the echoes of the heartbeats so far.</summary>
+    public void TakeEchoes(long now)
+    {
+        foreach (var node in _vouchedTo) _core.NodeEcho(node, _core.Term, heartbeats!.Contact(node, context.Shard).EchoedAt, now);
+    }
+
     public void Close(long now)
     {
         StopVouching(now);

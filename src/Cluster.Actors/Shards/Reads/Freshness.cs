@@ -49,9 +49,9 @@ internal sealed class Freshness(ShardStore store, ReplicaCore core, ShardCell ce
     public long AskedAt(Guid from, in PullAnswer answer)
     {
         if (answer.Outcome != PullOutcome.Records || from != core.Leader || answer.Term != core.Term) return 0;
-        if (answer.Number < _timed.Number || answer.Number > _pull.Number) return 0;
-        long askedAt = answer.Number == _pull.Number ? _pull.SentAt : answer.IsAhead ? _timed.SentAt : 0;
-        _timed.SentAt = 0;
+        bool isOlder = answer.IsAhead && answer.Number >= _timed.Number && answer.Number < _pull.Number;
+        long askedAt = answer.Number == _pull.Number ? _pull.SentAt : isOlder ? _timed.SentAt : 0;
+        if (askedAt != 0) _timed.SentAt = 0;
         return askedAt;
     }
 

@@ -58,7 +58,7 @@ internal sealed class ReplicaParts
         Evictor = new Evictor(context, services.Directory, evaluator.Watched, Events, Throttle);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
-        TimeRecords = new TimeRecords(store, services.Hybrid, services.Settings);
+        TimeRecords = new TimeRecords(context, services.Hybrid, Parking);
 
         Meter = new ResyncMeter(context, Source, Throttle, services.Transfers.Throttle);
         Policies = new PolicyCheck(context);

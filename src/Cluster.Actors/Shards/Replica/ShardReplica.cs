@@ -384,8 +384,9 @@ internal sealed class ShardReplica
                 break;
             case SnapshotWanted wanted:
                 // Only a leader's log is safe from truncation while the archiver reads the snapshot.
-                if (_leadership.IsActive)
-                    wanted.Answer(_context.Store.BeginSnapshot(new SnapshotOptions { PinBytesMax = _local.Options.WalKeepBytes }));
+                if (!_leadership.IsActive) break;
+                wanted.Answer(_context.Store.BeginSnapshot(new SnapshotOptions { PinBytesMax = _local.Options.WalKeepBytes }));
+                _parts.TimeRecords.SnapshotBegun();
                 break;
             case NodeLeaves:
                 _parts.Placement.NodeLeaves(now);

@@ -52,6 +52,8 @@ public sealed class ShardCell(int shard)
     private volatile ResyncReport? _resync;
     private volatile bool _stale;
     private volatile bool _writesStopped;
+    private volatile bool _archivesRests;
+    private volatile ShardRest? _rest;
     private int _snapshotsSent;
     private long _freshAt;
     private long _ledUntil = long.MinValue;
@@ -164,6 +166,12 @@ public sealed class ShardCell(int shard)
 
     /// <summary>Writes are rejected because too much log waits for the archive. Only this node's archiver sets it.</summary>
     public bool WritesStopped { get => _writesStopped; internal set => _writesStopped = value; }
+
+    /// <summary>The node's archiver stores <see cref="Rest"/>, so the idle shard needs no time records.</summary>
+    internal bool ArchivesRests { get => _archivesRests; set => _archivesRests = value; }
+
+    /// <summary>The newest one that this node has proven as the leader. It stays true.</summary>
+    internal ShardRest? Rest { get => _rest; set => _rest = value; }
 
     /// <summary>Null if no other replica has reported its memory.</summary>
     internal ReplicaMemory? OtherReplicas { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }

@@ -4,36 +4,75 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Appends a time record to an idle shard at intervals. It proves to an archive that no older record will follow.
+/// Proves to an archive, at intervals, that no older record will follow the last one of an idle shard. It publishes a
+/// <see cref="ShardRest"/> if the archive can store one, which wakes no replica. Otherwise it appends a time record.
 /// It also ends a segment by age, because only whole segments are archived permanently.
 /// </summary>
-internal sealed class TimeRecords(ShardStore store, HybridClock clock, ShardSettings settings)
+/// <remarks>
+/// Invariant: a rest is published only if its log is committed, and a majority was still in this term after its time was read. A later
+/// record is stamped after that reading, here or by a later leader. So a deposed leader's rest stops growing, whether or not it knows.
+/// </remarks>
+internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, ReplicaParking parking)
 {
-    private readonly long _intervalMicros = (long)settings.TimeRecordInterval.TotalMicroseconds;
+    private readonly ShardStore _store = context.Store;
+    private readonly long _intervalMicros = (long)context.Settings.TimeRecordInterval.TotalMicroseconds;
     private Lsn _newest;
     private long _newestSeenAt;
+
+    /// <summary>It waits for a majority to echo a message that is sent after that monotonic time.</summary>
+    private (ShardRest Claim, long At)? _unproven;
 
     /// <summary>A replica needs a record now, whatever the interval.</summary>
     public bool IsWanted { get; set; }
 
-    public long DueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + _intervalMicros : long.MaxValue;
+    public long DueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
+
+    /// <summary>A rest takes two steps: one reads its time, and the next finds the proof.</summary>
+    private long StepMicros => context.Cell.ArchivesRests ? _intervalMicros / 2 : _intervalMicros;
+
+    /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
+    public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
 
     /// <summary>Call it only while this replica may append.</summary>
     public void Tick(Term term, long now)
     {
-        if (store.LastLsn != _newest) (_newest, _newestSeenAt) = (store.LastLsn, now);
-        (long dueAt, IsWanted) = (DueAt, false);
+        if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
+        (long dueAt, bool isWanted, IsWanted) = (DueAt, IsWanted, false);
+        if (now < dueAt) return;
+
         // The last space on a disk is left for more important records.
-        if (now < dueAt || store.Log.Shortage is not null) return;
-        EndOldSegment();
-        (_newest, _newestSeenAt) = (store.AppendTime(term, store.Stamp(clock)), now);
+        bool hasRoom = _store.Log.Shortage is null;
+        bool endsSegment = hasRoom && IsSegmentOld();
+        if (!isWanted && !endsSegment && context.Cell.ArchivesRests)
+        {
+            Rest(term, now);
+            return;
+        }
+
+        if (!hasRoom) return;
+        if (endsSegment) _store.Log.EndSegment();
+        (_newest, _newestSeenAt) = (_store.AppendTime(term, _store.Stamp(clock)), now);
     }
 
-    private void EndOldSegment()
+    private void Rest(Term term, long now)
     {
-        long ageMax = (long)settings.SegmentAgeMax.TotalMicroseconds;
-        if (ageMax == 0 || store.Log.SegmentBegunAt is not { } begun) return;
+        _newestSeenAt = now;
+        if (_unproven is var (rest, at) && rest.Term == term && rest.Last == _store.LastLsn)
+        {
+            parking.TakeEchoes(now);
+            if (_store.CommitLsn < rest.Last || context.Core.LedAt(now) <= at) return;
+            if (rest.Through > _store.Log.LastTimestamp) context.Cell.Rest = rest;
+        }
+
+        // This clock and the next leader's may each be off by the skew. The monotonic clock is read last, in case of a pause.
+        long through = clock.Now - _store.ExpiryOffset - 2 * clock.SkewMax;
+        _unproven = (new ShardRest(term, _store.LastLsn, through), context.Clock.Now);
+    }
+
+    private bool IsSegmentOld()
+    {
+        long ageMax = (long)context.Settings.SegmentAgeMax.TotalMicroseconds;
         // The header holds a reading of the wall clock, which may have gone back since.
-        if (Math.Abs(clock.MachineWall - begun) >= ageMax) store.Log.EndSegment();
+        return ageMax > 0 && _store.Log.SegmentBegunAt is { } begun && Math.Abs(clock.MachineWall - begun) >= ageMax;
     }
 }

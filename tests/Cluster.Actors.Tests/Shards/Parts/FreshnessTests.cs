@@ -45,6 +45,9 @@ public sealed class FreshnessTests : PartTestKit
     {
         Follow(Second);
         var answer = new PullAnswer { Number = 8, Term = Core.Term, IsAhead = true };
+        Parts.Freshness.PullSent(number: 6, Now);
+        Assert.Equal(Now, Parts.Freshness.AskedAt(Second, answer with { Number = 6 }));
+
         foreach (int number in (int[])[7, 8, 9]) Parts.Freshness.PullSent(number, Now + number);
         Assert.Equal(Now + 7, Parts.Freshness.AskedAt(Second, answer));
 

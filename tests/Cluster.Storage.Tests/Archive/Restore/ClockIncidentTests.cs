@@ -103,6 +103,27 @@ public sealed class ClockIncidentTests
         await life.AssertAsync(mayRefuse: reboots);
     }
 
+    [Theory]
+    [InlineData(-60), InlineData(60), InlineData(-3600), InlineData(3600), InlineData(-8)]
+    public async Task A_leap_does_not_hide_in_a_long_time_without_records(long error)
+    {
+        using var life = new Life(raisesStamps: false, new Random(7));
+        life.Archive.IsSteady = true;
+        life.Run(2);
+        foreach (var next in (long[])[error, 0])
+        {
+            life.Archive.Pass(1000);
+            life.Note();
+            life.Archive.Pass(1000);
+            life.Archive.SetClockError(next);
+            life.Run(3);
+        }
+
+        await life.AssertAsync(mayRefuse: true);
+        life.Moments.RemoveRange(0, life.Moments.Count - 2);
+        await life.AssertAsync(mayRefuse: false);
+    }
+
     [Fact]
     public async Task Trusting_timestamps_rejects_a_time_before_the_first_one()
     {

@@ -57,6 +57,9 @@ internal sealed class RealArchive : IDisposable
     /// <summary>Writes as releases without clock records did: stamps never go back, and side objects list no jumps.</summary>
     public bool RaisesStamps { get; set; }
 
+    /// <summary>Its side objects say that a gap between two records is idle time.</summary>
+    public bool IsSteady { get; set; }
+
     public ArchiveRoot Place { get; init; } = Root;
 
     /// <summary>The true time, in µs.</summary>
@@ -159,7 +162,7 @@ internal sealed class RealArchive : IDisposable
             var file = FileOf(open, _archived[shard]);
             var range = RangeScan.Read(
                 new MemoryStream(file), file.Length, open.Last, Cluster, asTail ? offset : 0, "made here", [_archived[shard]]);
-            range = RaisesStamps ? range with { Jumps = null } : range;
+            range = RaisesStamps ? range with { Jumps = null } : range with { IsSteady = IsSteady };
             offset += file.Length;
             parts.Add((range, file));
             _archived[shard] = open.Last;

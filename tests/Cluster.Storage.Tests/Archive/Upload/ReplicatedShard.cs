@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Keys;
@@ -12,6 +13,7 @@ internal sealed class ReplicatedShard : IDisposable
     private readonly Random _random;
     private readonly StoreHarness[] _replicas;
     private Term _term = new(1);
+    private ArchiveRest? _rest;
 
     public ReplicatedShard(int seed, int replicas = 2)
     {
@@ -42,6 +44,14 @@ internal sealed class ReplicatedShard : IDisposable
     {
         Append(count);
         Commit();
+    }
+
+    /// <summary>That much time passes without a record, and the leader proves it. Returns the time, µs.</summary>
+    public long Rest(TimeSpan time)
+    {
+        Clock += time;
+        _rest = new ArchiveRest(0, _term, Store.LastLsn, Now - 1);
+        return _rest.Value.Through;
     }
 
     /// <summary>Commits a time record.</summary>
@@ -95,7 +105,7 @@ internal sealed class ReplicatedShard : IDisposable
         if (Source is null || Source.Term != _term)
         {
             Store.AppendNoOp(_term, Now);
-            Source = new ArchiveSource(Store, _term);
+            Source = new ArchiveSource(Store, _term) { IsSteady = () => _rest is not null, Rest = () => _rest };
         }
 
         Flush(Leader);

@@ -35,7 +35,13 @@ public sealed partial class CommandBatch
     {
         var (kind, flags) = ((CommandKind)request.Action, (CommandFlags)request.Options);
         int numbers = CommandKinds.FixedBytes(kind, flags) / sizeof(long);
-        if (numbers == 0) return Add(kind, request.Key, request.Value, flags);
+        return numbers == 0 ? Add(kind, request.Key, request.Value, flags) : AddRequest(request, numbers);
+    }
+
+    /// <summary>Apart, so that a GET does not pay for the guard of a buffer on the stack.</summary>
+    private int AddRequest(in KeyRequest request, int numbers)
+    {
+        var (kind, flags) = ((CommandKind)request.Action, (CommandFlags)request.Options);
         Span<byte> last = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(last, request.Last);
         return AddWithNumber(kind, request.Key, request.Number, numbers == 2 ? last : request.Value, flags);

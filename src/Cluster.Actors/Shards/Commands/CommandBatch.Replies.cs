@@ -104,6 +104,14 @@ public sealed partial class CommandBatch
         ReplyAt(index).Integer = 1;
     }
 
+    /// <summary>Whether any reply is an error.</summary>
+    internal bool HasError()
+    {
+        foreach (ref readonly var reply in _replies.AsSpan(0, Math.Min(Count, _replies.Length)))
+            if (reply.Kind == ReplyKind.Error) return true;
+        return false;
+    }
+
     /// <summary>Whether the command has an error that holds regardless of the batch's outcome.</summary>
     public bool IsRefused(int index) => ReplyAt(index) is { Kind: ReplyKind.Error, Integer: 0 };
 

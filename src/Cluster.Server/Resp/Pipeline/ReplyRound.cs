@@ -46,6 +46,10 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     private const int LocalKeepBytesMax = 64 * 1024;
     private const int KeptEntriesMax = 2048;
+    private const int PresizedBytesMin = 2048;
+
+    /// <summary>What RESP adds to a value of up to 99,999 bytes.</summary>
+    private const int FramingBytes = 10;
 
     /// <summary>Reply bytes that the batches of a round share among them.</summary>
     private const int AllowanceBytes = 8 << 20;
@@ -229,6 +233,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Write(IBufferWriter<byte> to)
     {
+        // A buffer that grew with each reply would copy them all again.
+        if (ReplyBytes > PresizedBytesMin) to.GetSpan((int)ReplyBytes + _plans.Count * FramingBytes);
         var output = new RespOutput(to, Protocol);
         WriteAll(ref output);
         output.Flush();
@@ -280,8 +286,12 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public bool HasUnserved()
     {
         foreach (var batch in _batches)
+        {
+            if (!batch.HasError()) continue;
             for (int i = 0; i < batch.Count; i++)
                 if (batch.IsRefused(i) && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
+        }
+
         return false;
     }
 

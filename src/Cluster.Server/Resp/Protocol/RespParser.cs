@@ -97,8 +97,25 @@ public sealed class RespParser
     /// <summary>Reads "*n\r\n" or "$n\r\n" and advances past it.</summary>
     private ParseStatus ParseHeader(Span<byte> data, int max, string complaint, out int value)
     {
-        value = 0;
         var rest = data[_position..];
+        // Nearly all counts and lengths have one or two digits.
+        if (rest.Length >= 5 && (uint)(value = rest[1] - '0') < 10)
+        {
+            int at = 2;
+            if ((uint)(rest[at] - '0') < 10) value = value * 10 + (rest[at++] - '0');
+            if (rest[at] == '\r' && rest[at + 1] == '\n')
+            {
+                _position += at + 2;
+                return ParseStatus.Command;
+            }
+        }
+
+        return ParseAnyHeader(rest, max, complaint, out value);
+    }
+
+    private ParseStatus ParseAnyHeader(Span<byte> rest, int max, string complaint, out int value)
+    {
+        value = 0;
         if (rest.Length > RespLimits.HeaderBytesMax) rest = rest[..RespLimits.HeaderBytesMax];
         int end = rest.IndexOf((byte)'\n');
         if (end < 0)

@@ -12,8 +12,13 @@ internal sealed class RecentChanges
 
     private readonly long[] _groups = new long[Groups];
     private long _all;
+    private long _any;
 
-    public void Note(in KeyHash hash, Lsn lsn) => Volatile.Write(ref _groups[hash.Low % Groups], lsn.Value);
+    public void Note(in KeyHash hash, Lsn lsn)
+    {
+        Volatile.Write(ref _groups[hash.Low % Groups], lsn.Value);
+        Volatile.Write(ref _any, lsn.Value);
+    }
 
     /// <summary>A flush or a swap of databases changes what any name means.</summary>
     public void NoteAll(Lsn lsn) => Volatile.Write(ref _all, lsn.Value);
@@ -21,6 +26,9 @@ internal sealed class RecentChanges
     public bool AnyAfter(Lsn lsn, ReadOnlySpan<KeyHash> hashes)
     {
         var newest = Volatile.Read(ref _all);
+        // While nothing is pending, the groups can stay out of the processor's cache.
+        if (Volatile.Read(ref _any) <= lsn.Value)
+            return newest > lsn.Value;
         foreach (ref readonly var hash in hashes)
             newest = Math.Max(newest, Volatile.Read(ref _groups[hash.Low % Groups]));
         return newest > lsn.Value;

@@ -14,6 +14,8 @@ internal sealed class Clients : IDisposable
 
     private Clients(Process process) => _process = process;
 
+    public bool HaveEnded => _process.HasExited;
+
     /// <summary>Sets that many values under random keys and waits for the end.</summary>
     public static async Task FillAsync(Member node, long count, int valueBytes, long keys)
     {
@@ -32,7 +34,7 @@ internal sealed class Clients : IDisposable
     /// <summary>The rate is meaningless if the clients have exited after an error.</summary>
     public void CheckTheyWrite()
     {
-        if (_process.HasExited) throw Ended();
+        if (HaveEnded) throw Ended();
     }
 
     /// <summary>Stops sending commands.</summary>

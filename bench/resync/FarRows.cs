@@ -9,10 +9,13 @@ namespace Cluster.Bench.Resync;
 /// <summary>Replication over a long link, beside a plain TCP copy on that link. The cluster is healthy before and after each row.</summary>
 internal sealed class FarRows(BenchCluster cluster, int megabits, int seconds)
 {
-    private const int ValueBytes = 4096;
+    private const int ValueBytes = 4096, Pipeline = 16;
 
     /// <summary>Keys are rarely written twice, so no merge removes the log that a follower needs.</summary>
     private const long Keys = 1_000_000_000;
+
+    /// <summary>A leader remembers the round trip of the short link for this long.</summary>
+    private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(7);
 
     private readonly TimeSpan _duration = TimeSpan.FromSeconds(seconds);
 
@@ -51,17 +54,21 @@ internal sealed class FarRows(BenchCluster cluster, int megabits, int seconds)
         int[] followers = [.. cluster.Except(leader).Select(cluster.PlaceOf)];
         long term = (await leader.TopologyAsync()).Shards[0].Term;
         Rates replica;
+        string outcome;
         foreach (int place in followers) cluster.Network.SlowDown(place, megabits);
         using (await LongLink.OpenAsync(cluster.Network, cluster.PlaceOf(leader), roundTripMs))
         {
-            using var clients = Clients.BeginBeside(leader, ValueBytes, Keys, pipeline: 32);
+            await Hold.ForAsync(NoticeTime);
+            using var clients = Clients.BeginBeside(leader, ValueBytes, Keys, Pipeline);
             replica = await RatesAsync(async () => (await Figures.OfAsync(near)).Commit * ValueBytes);
+            outcome = clients.HaveEnded ? "ended by an error reply" : "no errors";
         }
 
         foreach (int place in followers) cluster.Network.SpeedUp(place);
         await cluster.IsWholeAsync();
         long terms = (await leader.TopologyAsync()).Shards[0].Term - term;
-        return Row($"commits with both followers {roundTripMs} ms away", $"{replica}; {terms} elections", "50, pipeline 32");
+        return Row($"commits with both followers {roundTripMs} ms away",
+            $"{replica}; {terms} elections", $"50, pipeline {Pipeline}; {outcome}");
     }
 
     private string Row(string name, string seen, string clients) => $"| {name}, {megabits} Mbit/s | {seen} | {seconds} s | {clients} |";

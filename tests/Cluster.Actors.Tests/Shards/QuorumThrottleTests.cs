@@ -12,6 +12,20 @@ public sealed class QuorumThrottleTests
     private long _now = 1, _appended, _waiting, _waitingMax;
 
     [Fact]
+    public void Bursts_that_commit_after_a_long_round_trip_open_the_window()
+    {
+        var throttle = new QuorumThrottle(lagMicrosMax: 2_000_000, backlogBytesMin: 256 << 10);
+        long appended = 0, waiting = 0;
+        for (long now = 0; now < 3_000_000; now += 300_000)
+        {
+            throttle.Measure(appended, waiting = 0, now);
+            while (throttle.MayWrite(waiting)) throttle.Measure(appended += 4096, waiting += 4096, now);
+        }
+
+        Assert.InRange(waiting, 32 << 20, 64 << 20);
+    }
+
+    [Fact]
     public void A_quorum_that_keeps_up_causes_no_throttling()
     {
         Run(seconds: 10, demand: 50_000_000, quorum: 60_000_000);

@@ -41,7 +41,7 @@ internal sealed class QuorumThrottle(long lagMicrosMax, long backlogBytesMin)
     public void Measure(long appended, long waiting, long now)
     {
         _window.Drained(appended - waiting, now);
-        if (appended - waiting >= _sentAheadThrough) _window.Filled(waiting, appended, now);
+        if (appended - waiting >= _sentAheadThrough) _window.FilledOnPath(waiting, appended, now);
     }
 
     /// <summary>The replicas have the newest value already, so its commit says nothing about their links.</summary>

@@ -1,10 +1,11 @@
+using Cluster.Storage.Log;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Threading;
 
-/// <summary>The examples of docs/operations/sizing.md.</summary>
 public class ThreadPlanTests
 {
+    /// <summary>The examples of docs/operations/sizing.md.</summary>
     [Theory]
     [InlineData(1, 1, 0, 1, 1, 1, 1, 4, 2)]
     [InlineData(2, 3, 4, 1, 1, 1, 1, 4, 4)]
@@ -15,4 +16,14 @@ public class ThreadPlanTests
     public void Threads_follow_cores_shards_and_memory(
         int cores, int shards, long gibibytes, int loops, int sync, int merge, int hints, int reads, int scripts) =>
         Assert.Equal(new ThreadPlan(loops, sync, merge, hints, reads, scripts), ThreadPlan.For(cores, shards, gibibytes << 30));
+
+    [Fact]
+    public void Shards_are_spread_evenly_over_the_threads_for_merges_and_for_hints()
+    {
+        using var pool = new WriterPool(1) { BackgroundThreads = 3, HousekeepingThreads = 2 };
+        static int[] Shares(Func<IStorageLane> assign) =>
+            [.. Enumerable.Range(0, 6).Select(_ => assign()).CountBy(lane => lane).Select(share => share.Value)];
+        Assert.Equal([2, 2, 2], Shares(pool.AssignBackground));
+        Assert.Equal([3, 3], Shares(pool.AssignHousekeeping));
+    }
 }

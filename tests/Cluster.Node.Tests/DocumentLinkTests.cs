@@ -38,7 +38,7 @@ public partial class DocumentLinkTests
     [GeneratedRegex(@"(?<=\]\()[^):\s]+(?=\))")]
     private static partial Regex Link();
 
-    [GeneratedRegex(@"(?<![\w/.-])docs/[\w/-]+(\.(md|png)(#[\w-]+)?)?")]
+    [GeneratedRegex(@"(?<![\w/.-])docs/[\w/-]+(\.(md|png|svg)(#[\w-]+)?)?")]
     private static partial Regex DocumentPath();
 
     [GeneratedRegex(@"(?<=`)(src|tests|bench|hocon|examples|\.ci)/[\w./-]+(?=`)")]

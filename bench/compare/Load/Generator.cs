@@ -1,0 +1,50 @@
+using System.Net;
+
+namespace Cluster.Bench.Compare.Load;
+
+/// <summary>Connects the clients of a measurement, and shares them out among threads.</summary>
+internal static class Generator
+{
+    /// <param name="serverTime">The server's processor time so far. It is read when all clients have connected, and at the end.</param>
+    public static Sample Run(Target target, Work work, TimeSpan duration, int threads = 1, Func<TimeSpan>? serverTime = null)
+    {
+        var routes = work.IsFill ? [(target.Addresses[0], [])] : Routes(target, work);
+        threads = work.IsFill ? 1 : Math.Min(threads, work.Clients);
+        var clients = new List<(Client Client, int[] Keys)>();
+        try
+        {
+            for (int i = 0; i < work.Clients; i++)
+            {
+                var (address, keys) = routes[i % routes.Length];
+                clients.Add((target.IsEtcd
+                    ? new EtcdClient(new Connection(address, target.Tls), work)
+                    : new RespClient(Resp.Connect(target, address), work, target.WaitsForReplica), keys));
+            }
+
+            var loops = Enumerable.Range(0, threads).Select(thread => new ClientLoop(
+                [.. clients.Where((_, i) => i % threads == thread)], work, (double)work.PerSecond / threads, duration));
+            var running = loops.Select(loop => Task.Factory.StartNew(loop.Run, TaskCreationOptions.LongRunning));
+            var (server, own) = (serverTime?.Invoke(), Environment.CpuUsage.TotalTime);
+            var parts = Task.WhenAll(running).GetAwaiter().GetResult();
+            return Sample.Join(parts) with
+            {
+                ServerTime = serverTime?.Invoke() - server ?? TimeSpan.Zero,
+                ClientTime = Environment.CpuUsage.TotalTime - own,
+            };
+        }
+        finally
+        {
+            foreach (var (client, _) in clients) client.Dispose();
+        }
+    }
+
+    /// <summary>Where clients connect, and which keys they send there. No keys means all.</summary>
+    private static (DnsEndPoint Address, int[] Keys)[] Routes(Target target, Work work)
+    {
+        if (target.Routing == Routing.Spread) return [.. target.Addresses.Select(address => (address, Array.Empty<int>()))];
+        var map = new SlotMap(target);
+        if (target.Routing == Routing.Leaders) return map.Split(work.Keys);
+        var leader = map.Leaders.First();
+        return [(target.Routing == Routing.FirstLeader ? leader : target.Addresses.First(address => !address.Equals(leader)), [])];
+    }
+}

@@ -1,0 +1,35 @@
+using System.Net;
+using System.Net.Security;
+
+namespace Cluster.Bench.Compare.Load;
+
+internal enum Routing
+{
+    /// <summary>Clients take the addresses in turn, and send any key.</summary>
+    Spread,
+
+    /// <summary>Each client connects to one leader, and sends only that leader's keys.</summary>
+    Leaders,
+
+    /// <summary>All clients use the leader of the first shard.</summary>
+    FirstLeader,
+
+    /// <summary>All clients use a node that does not lead the first shard.</summary>
+    Follower,
+}
+
+/// <summary>How clients reach a server.</summary>
+internal sealed record Target(DnsEndPoint[] Addresses)
+{
+    public Routing Routing { get; init; }
+
+    public SslClientAuthenticationOptions? Tls { get; init; }
+
+    /// <summary>The arguments of AUTH, if any.</summary>
+    public string[] Credentials { get; init; } = [];
+
+    /// <summary>Each pipeline of SETs ends with WAIT 1.</summary>
+    public bool WaitsForReplica { get; init; }
+
+    public bool IsEtcd { get; init; }
+}

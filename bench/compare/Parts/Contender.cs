@@ -1,0 +1,18 @@
+using Cluster.Bench.Compare.Load;
+using Cluster.Bench.Compare.Servers;
+
+namespace Cluster.Bench.Compare.Parts;
+
+/// <summary>A line of a table: a server, and how clients use it. Several may share a server.</summary>
+/// <param name="Server">Null if it is not installed or did not start. Its figures are then missing.</param>
+internal sealed record Contender(string Name, Server? Server)
+{
+    public Routing Routing { get; init; }
+
+    /// <summary>The work that is measured on it; null for all.</summary>
+    public Work[]? Only { get; init; }
+
+    public Target Target => Server!.Target with { Routing = Routing };
+
+    public bool Takes(Work work) => Only?.Contains(work) != false;
+}

@@ -1,0 +1,133 @@
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Cluster.Bench.Compare.Load;
+using Cluster.Bench.Compare.Report;
+using Cluster.Bench.Compare.Servers;
+
+namespace Cluster.Bench.Compare.Parts;
+
+/// <summary>Measures servers in turn. A server that fails is reported and left out from then on, and the run continues.</summary>
+internal sealed class Session(Options options)
+{
+    private static readonly TimeSpan ShortRest = TimeSpan.FromSeconds(2), LongRest = TimeSpan.FromSeconds(20);
+
+    private readonly HashSet<Server> _failed = [];
+    private readonly long _began = TimeProvider.System.GetTimestamp();
+
+    public Options Options => options;
+
+    /// <summary>Why figures are missing or doubtful.</summary>
+    public List<string> Problems { get; } = [];
+
+    public SortedSet<string> Missing { get; } = [];
+
+    public void Say(string text) => Console.Error.WriteLine($"{TimeProvider.System.GetElapsedTime(_began):hh\\:mm\\:ss} {text}");
+
+    public void Complain(string text)
+    {
+        Problems.Add(text);
+        Say(text);
+    }
+
+    public Work[] Selected(params Work[] works) => [.. works.Where(work => options.Rows?.IsMatch(work.Name) != false)];
+
+    /// <summary>Returns null if the program is missing or does not start.</summary>
+    public Server? Start(string program, Func<Server> start)
+    {
+        if (Workplace.Find(program) is null)
+        {
+            Missing.Add(Path.GetFileName(program));
+            return null;
+        }
+
+        Server? server = null;
+        Try(Path.GetFileName(program), null, () => server = start());
+        return server;
+    }
+
+    /// <summary>Writes every key of the work to each server.</summary>
+    public void Fill(IEnumerable<Contender> contenders, Work work)
+    {
+        foreach (var contender in contenders.DistinctBy(contender => contender.Server))
+            Run(contender, work.AsFill() with { Name = "filling" }, TimeSpan.Zero, LongRest);
+    }
+
+    /// <summary>
+    /// Warms each server up with its work. Then each round measures one work after the other on all servers, in alternating order,
+    /// because the speed of a shared disk drifts within minutes.
+    /// </summary>
+    public Figures Rounds(Contender[] contenders, Work[] works)
+    {
+        Warm(contenders, works);
+        var figures = new Figures([.. contenders.Select(contender => contender.Name)], works);
+        for (int round = 0; round < options.Rounds; round++)
+        {
+            foreach (var work in works)
+            {
+                foreach (var contender in round % 2 == 0 ? contenders : Enumerable.Reverse(contenders))
+                    if (contender.Takes(work) && Run(contender, work, options.Round, ShortRest) is { } sample)
+                        figures.Add(contender.Name, work, sample);
+            }
+        }
+
+        return figures;
+    }
+
+    public void Warm(Contender[] contenders, Work[] works)
+    {
+        foreach (var contender in contenders)
+        {
+            Work[] own = [.. works.Where(work => contender.Takes(work) && work.PerSecond == 0)];
+            var time = contender.Server is { IsCold: true } ? options.Warm : options.Warm / 8;
+            foreach (var work in own)
+                Run(contender, work with { Name = $"warm-up, {work.Name}" }, time / own.Length, work == own[^1] ? ShortRest : default);
+            if (own.Length > 0) contender.Server?.IsCold = false;
+        }
+    }
+
+    /// <summary>One long measurement, and what the server has compacted meanwhile.</summary>
+    public (Sample Sample, string Compacted)? Lasting(Contender contender, Work work)
+    {
+        (Sample, string)? result = null;
+        var compaction = contender.Server?.Compaction;
+        Try(contender.Name, contender.Server, () =>
+        {
+            double? before = compaction?.Read();
+            if (Run(contender, work, options.Lasting, TimeSpan.Zero) is not { } sample) return;
+            result = (sample, $"{compaction?.Read() - before:0.#} {compaction?.Unit}".Trim());
+            contender.Server!.Settle(LongRest);
+        });
+        return result;
+    }
+
+    /// <summary>Runs a step unless its server has failed before.</summary>
+    public void Try(string name, Server? server, Action step)
+    {
+        if (server is not null && _failed.Contains(server)) return;
+        try
+        {
+            step();
+        }
+        catch (Exception error) when (error is IOException or SocketException or AuthenticationException or HttpRequestException)
+        {
+            if (server is not null) _failed.Add(server);
+            Complain($"{name} failed: {error.Message}");
+        }
+    }
+
+    private Sample? Run(Contender contender, Work work, TimeSpan duration, TimeSpan rest)
+    {
+        if (contender.Server is not { } server) return null;
+        Sample? sample = null;
+        Try(contender.Name, server, () =>
+        {
+            sample = Generator.Run(contender.Target, work, duration, options.Threads, server.ProcessorTime);
+            double client = sample.ClientTime.TotalMicroseconds / sample.Succeeded;
+            Say($"{contender.Name}: {work.Name}: {sample.PerSecond:N0}/s, {sample.MicrosecondsEach:F1} µs (client {client:F1}), "
+                + $"p99 {sample.Waits.Quantile(0.99).TotalMilliseconds:F1} ms, longest {sample.Waits.Longest.TotalMilliseconds:F0} ms");
+            if (sample.Failed > 0) Complain($"{contender.Name}: {work.Name}: {sample.Failed:N0} commands failed: {sample.FirstError}");
+            server.Settle(rest);
+        });
+        return sample;
+    }
+}

@@ -1,0 +1,22 @@
+using Cluster.Bench.Compare.Load;
+
+namespace Cluster.Bench.Compare.Report;
+
+/// <summary>What a run has measured. A part that did not run is null.</summary>
+internal sealed class Results
+{
+    public Figures? One { get; set; }
+
+    public Figures? Large { get; set; }
+
+    public Dictionary<string, (Sample Sample, string Compacted)?>? Lasting { get; set; }
+
+    public Figures? Types { get; set; }
+
+    public Figures? Three { get; set; }
+
+    public Figures? Shards { get; set; }
+
+    /// <summary>Milliseconds until writes resumed, for each kill.</summary>
+    public Dictionary<string, double[]>? Failover { get; set; }
+}

@@ -1,0 +1,110 @@
+using Cluster.Bench.Compare.Load;
+using Cluster.Bench.Compare.Parts;
+
+namespace Cluster.Bench.Compare.Report;
+
+/// <summary>The results in Markdown.</summary>
+internal static class Tables
+{
+    private const string None = "–";
+
+    /// <summary>The tables that were measured, by the names of their markers.</summary>
+    public static IEnumerable<(string Name, string Text)> Of(Results results, Options options)
+    {
+        if (options.IsWhole) yield return ("summary", Summary(results, options));
+        if (results.One is { } one) yield return ("one", ByServer(one));
+        if (results.Large is { } large) yield return ("large", ByServer(large));
+        if (results.Lasting is { } lasting) yield return ("lasting", Lasting(lasting));
+        if (results.Types is { } types) yield return ("types", ByWork(types));
+        if (results.Three is { } three) yield return ("three", ByServer(three));
+        if (results.Shards is { } shards) yield return ("shards", Shards(shards));
+        if (results.Failover is { } failover) yield return ("failover", Failover(failover));
+    }
+
+    /// <summary>The rate and the processor time, or the 99th percentile of all rounds under a fixed load.</summary>
+    public static string Cell(Figures figures, string server, Work work)
+    {
+        if (figures.Of(server, work) is not { Length: > 0 } samples) return None;
+        var all = Sample.Join(samples);
+        string cell = work.PerSecond > 0
+            ? $"{(all.IsOverloaded ? "over " : "")}{Short(all.Waits.Quantile(0.99).TotalMilliseconds)} ms"
+            : $"{figures.PerSecond(server, work):N0} ({Short(Figures.Median(samples.Select(sample => sample.MicrosecondsEach)))} µs)";
+        return cell + Errors(all);
+    }
+
+    private static string Summary(Results results, Options options)
+    {
+        string[] Row(string work, Func<Func<string, string>, string> cell) =>
+            options.Before is null ? [work, cell(name => name)] : [work, cell(Names.Before), cell(name => name)];
+
+        string[] Against(string text, Figures? figures, string peer, Work work) =>
+            Row(text, name => Ratio(figures?.Ratio(name(Names.Cluster), peer, work)));
+
+        string[] Sharded(string text, string shards) =>
+            Row(text, name => Ratio(results.Shards?.Ratio(name(shards), name(Names.OneShard), Work.Set)));
+
+        TimeSpan? Longest(string name) => results.Lasting?.GetValueOrDefault(name)?.Sample.Waits.Longest;
+
+        return Table(options.Before is null ? ["work", "Cluster"] : ["work", "before", "now"],
+        [
+            Row("writes resume after `kill -9` of a leader, median",
+                name => results.Failover?.GetValueOrDefault(name(Names.Cluster)) is { } times ? $"{Figures.Median(times):N0} ms" : None),
+            Sharded("SET through one of three nodes, 3 shards, against 1 shard at its leader", Names.ThreeShards),
+            Sharded("the same with 32 shards", Names.ManyShards),
+            Against("three nodes, SET, against Valkey with `WAIT 1`", results.Three, Names.ValkeyWait, Work.Set),
+            Against("three nodes, SET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Set64),
+            Against("three nodes, GET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Get64),
+            Against("one node, SET, against Valkey", results.One, Names.Valkey, Work.Set),
+            Against("one node, GET with a pipeline of 16, against Valkey", results.One, Names.Valkey, Work.Get.Pipelined()),
+            Against($"the same over {options.Megabytes:N0} MB of 1 kB values", results.Large, Names.Valkey, Work.Get.Pipelined()),
+            Row($"longest wait in {options.Lasting.TotalSeconds} s of overwrites at full speed, against Valkey's (less is better)",
+                name => Ratio(Longest(name(Names.Cluster)) / Longest(Names.Valkey))),
+        ]);
+    }
+
+    private static string ByServer(Figures figures) => Table(
+        ["server", .. figures.Works.Select(work => work.PerSecond > 0 ? $"p99 of {work.Name}" : work.Name)],
+        figures.Servers.Select(server => (string[])[server, .. figures.Works.Select(work => Cell(figures, server, work))]));
+
+    private static string ByWork(Figures figures) => Table(
+        ["work", .. figures.Servers, "against Valkey"],
+        figures.Works.Select(work => (string[])
+        [
+            work.Name, .. figures.Servers.Select(server => Cell(figures, server, work)),
+            Ratio(figures.Ratio(Names.Cluster, Names.Valkey, work)),
+        ]));
+
+    private static string Shards(Figures figures) => Table(
+        ["cluster", "SET", "against 1 shard at its leader", "at a follower"],
+        figures.Servers.Select(server => (string[])
+        [
+            server, Cell(figures, server, Work.Set),
+            .. ((string[])[Names.OneShard, Names.OneShardForwarded]).Select(one => Ratio(figures.Ratio(
+                server, server.EndsWith(Names.Before(""), StringComparison.Ordinal) ? Names.Before(one) : one, Work.Set))),
+        ]));
+
+    private static string Lasting(Dictionary<string, (Sample Sample, string Compacted)?> runs) => Table(
+        ["server", "SET ×16", "p99 ms", "p99.9 ms", "longest ms", "compaction"],
+        runs.Select(run => run.Value is var (sample, compacted)
+            ?
+            [
+                run.Key, $"{sample.PerSecond:N0} ({Short(sample.MicrosecondsEach)} µs){Errors(sample)}",
+                .. ((double[])[0.99, 0.999, 1]).Select(share => Short(sample.Waits.Quantile(share).TotalMilliseconds)), compacted,
+            ]
+            : (string[])[run.Key, None, None, None, None, None]));
+
+    private static string Failover(Dictionary<string, double[]> runs) => Table(
+        ["server", "kills", "median ms", "longest ms"],
+        runs.Select(run => (string[])[run.Key, $"{run.Value.Length}", $"{Figures.Median(run.Value):N0}", $"{run.Value.Max():N0}"]));
+
+    private static string Errors(Sample sample) => sample.Failed > 0 ? $", {sample.Failed:N0} errors" : "";
+
+    private static string Ratio(double? ratio) => ratio is { } known ? $"{known:F2}" : None;
+
+    private static string Short(double? number) => number < 9.95 ? $"{number:F1}" : $"{number:N0}";
+
+    private static string Table(string[] header, IEnumerable<string[]> rows) => string.Join('\n',
+        [Line(header), $"|---|{string.Concat(header.Skip(1).Select(_ => "---:|"))}", .. rows.Select(Line)]);
+
+    private static string Line(string[] cells) => $"| {string.Join(" | ", cells)} |";
+}

@@ -1,0 +1,165 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Cluster.Bench.Compare.Load;
+
+namespace Cluster.Bench.Compare.Servers;
+
+/// <summary>
+/// Starts each kind of server on the loopback address, with its default settings except that every write is synced before its reply.
+/// A start returns once the server has acknowledged a write.
+/// </summary>
+internal sealed class Launcher(Workplace place)
+{
+    public const string ValkeyProgram = "valkey-server", GarnetProgram = "garnet-server", EtcdProgram = "etcd";
+
+    private const string Host = "127.0.0.1";
+
+    /// <summary>The versions of the other servers that were started.</summary>
+    public SortedSet<string> Versions { get; } = [];
+
+    public Server Nodes(string program, int count, int? shards = null, bool usesTls = false)
+    {
+        string folder = place.NewFolder();
+        var certificate = usesTls ? new Certificate(folder) : null;
+        int[] resp = Ports(count), http = Ports(count), remoting = Ports(count);
+        var seeds = remoting.Select(port => $"\"akka{(usesTls ? ".ssl" : "")}.tcp://cluster@{Host}:{port}\"");
+        List<string> shared = [];
+        if (count > 1) shared.AddRange($"cluster.bootstrap-expect={count}", $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]");
+        if (shards is not null) shared.Add($"cluster.shards={shards}");
+        if (usesTls) shared.AddRange("cluster.tls.certificate=node.pem", "cluster.resp.tls=on");
+        var processes = Enumerable.Range(0, count).Select(i => place.Start(
+            folder, program, ["node", "--data", $"node-{i}", .. shared.Concat(Own(i)).SelectMany(setting => (string[])["-D", setting])],
+            certificate is null ? [] : [("SSL_CERT_FILE", certificate.Pem)])).ToArray();
+        var server = new Server(new Target(Addresses(resp)) { Tls = certificate?.Client }, processes)
+        {
+            IsCold = true,
+            Compaction = (() => MergedBytes(http[0]) / 1e9, "GB merged"),
+        };
+        return Ready(server, folder, processes);
+
+        string[] Own(int i) =>
+        [
+            $"cluster.node-name=node-{i}", $"cluster.resp.port={resp[i]}", $"cluster.http.port={http[i]}",
+            $"akka.remote.dot-netty.tcp.port={remoting[i]}",
+        ];
+    }
+
+    /// <summary>With replicas, clients send WAIT 1 after their writes.</summary>
+    public Server Valkey(int replicas = 0, bool usesTls = false)
+    {
+        string folder = place.NewFolder();
+        var certificate = usesTls ? new Certificate(folder) : null;
+        int[] ports = Ports(1 + replicas);
+        var processes = ports.Select(port => place.Start(folder, ValkeyProgram,
+        [
+            "--bind", Host, "--dir", Directory.CreateDirectory(Path.Combine(folder, $"{port}")).FullName,
+            "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0",
+            .. port == ports[0] ? [] : (string[])["--replicaof", Host, $"{ports[0]}"],
+            .. certificate is null ? ["--port", $"{port}"] : (string[])
+            [
+                "--port", "0", "--tls-port", $"{port}", "--tls-auth-clients", "no",
+                "--tls-cert-file", certificate.Pem, "--tls-key-file", certificate.Pem,
+            ],
+        ])).ToArray();
+        var target = new Target(Addresses(ports[..1])) { Tls = certificate?.Client, WaitsForReplica = replicas > 0 };
+        var server = new Server(target, processes)
+        {
+            Compaction = (() => double.Parse(Info("persistence", "aof_rewrites"), CultureInfo.InvariantCulture), "× rewritten"),
+        };
+        Ready(server, folder, processes);
+        Versions.Add($"Valkey {Info("server", "valkey_version")}");
+        return server;
+
+        string Info(string section, string field) => Resp.Info(target, target.Addresses[0], section, field);
+    }
+
+    /// <summary>
+    /// Its device FileStream opens the log with O_SYNC. RandomAccess uses O_DIRECT, and never flushes the disk's cache. Without a thread
+    /// for each client from the start, it takes many seconds to reach its rate of synced writes.
+    /// </summary>
+    public Server Garnet(bool usesTls = false)
+    {
+        string folder = place.NewFolder();
+        var certificate = usesTls ? new Certificate(folder) : null;
+        int port = Ports(1)[0];
+        var process = place.Start(folder, GarnetProgram,
+        [
+            "--bind", Host, "--port", $"{port}", "--checkpointdir", folder,
+            "--aof", "--aof-commit-wait", "--aof-commit-freq", "0", "--device-type", "FileStream", "--minthreads", "64",
+            .. certificate is null ? [] : (string[])
+                ["--tls", "--cert-file-name", certificate.Pkcs12, "--client-certificate-required", "false"],
+        ]);
+        var target = new Target(Addresses([port])) { Tls = certificate?.Client };
+        var server = Ready(new Server(target, [process]) { IsCold = true }, folder, [process]);
+        Versions.Add($"Garnet {Resp.Info(target, target.Addresses[0], "server", "garnet_version")}");
+        return server;
+    }
+
+    public Server Etcd()
+    {
+        string folder = place.NewFolder();
+        int[] clients = Ports(3), peers = Ports(3);
+        string members = string.Join(',', peers.Select((port, i) => $"node-{i}={Url(port)}"));
+        var processes = Enumerable.Range(0, 3).Select(i => place.Start(folder, EtcdProgram,
+        [
+            "--name", $"node-{i}", "--data-dir", $"node-{i}", "--initial-cluster", members,
+            "--listen-client-urls", Url(clients[i]), "--advertise-client-urls", Url(clients[i]),
+            "--listen-peer-urls", Url(peers[i]), "--initial-advertise-peer-urls", Url(peers[i]),
+        ])).ToArray();
+        Versions.Add($"etcd {Workplace.Ask(EtcdProgram, "--version").Split(' ')[^1]}");
+        return Ready(new Server(new Target(Addresses(clients)) { IsEtcd = true }, processes), folder, processes);
+
+        static string Url(int port) => $"http://{Host}:{port}";
+    }
+
+    /// <summary>Checks that they are free. The load would otherwise overwrite the keys of whatever listens there.</summary>
+    private int[] Ports(int count)
+    {
+        int[] ports = [.. Enumerable.Range(0, count).Select(_ => place.NextPort())];
+        foreach (int port in ports)
+        {
+            using var listener = new TcpListener(IPAddress.Loopback, port);
+            try
+            {
+                listener.Start();
+            }
+            catch (SocketException error)
+            {
+                throw new IOException($"port {port}: {error.Message}; choose others with --port", error);
+            }
+        }
+
+        return ports;
+    }
+
+    private static DnsEndPoint[] Addresses(int[] ports) => [.. ports.Select(port => new DnsEndPoint(Host, port))];
+
+    private static Server Ready(Server server, string folder, Process[] processes)
+    {
+        string? problem = null;
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < 2 * Connection.Patience; Thread.Sleep(200))
+        {
+            if (processes.Any(process => process.HasExited)) break;
+            try
+            {
+                if ((problem = Generator.Run(server.Target, Work.Set, TimeSpan.FromMilliseconds(50)).FirstError) is null) return server;
+            }
+            catch (Exception error) when (error is IOException or SocketException)
+            {
+                problem = error.Message;
+            }
+        }
+
+        throw new IOException($"it did not start: {problem}\n{Workplace.LogEnd(folder)}");
+    }
+
+    private static double MergedBytes(int httpPort)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        return http.GetStringAsync($"http://{Host}:{httpPort}/metrics").GetAwaiter().GetResult().Split('\n')
+            .Where(line => line.StartsWith("cluster_shard_merged_bytes_total", StringComparison.Ordinal))
+            .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+    }
+}

@@ -20,7 +20,7 @@ internal sealed class SharedFile(StorageEnvironment environment, string path) : 
     /// <summary>It is never written again.</summary>
     public bool HasFailed { get; set; }
 
-    /// <summary>Creates the file, or voids its rounds with a new id. That is synced first, or a torn round would look like damage.</summary>
+    /// <summary>Creates the file, or voids its rounds with a new id. Unless that is synced, a torn round looks like damage.</summary>
     public void Begin()
     {
         var isNew = _length == 0;

@@ -51,7 +51,7 @@ public sealed class IdleArchiveScenarios(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _store.Dispose();
 
-    /// <summary>Waits until every replica is parked. Returns their commit LSNs and how often they were parked.</summary>
+    /// <summary>Waits until all replicas of the data shards are parked. Returns their commit LSNs and counts of parkings.</summary>
     private static async Task<string> ParkedStateAsync(ThreeNodes cluster)
     {
         using var http = new HttpClient();
@@ -61,7 +61,7 @@ public sealed class IdleArchiveScenarios(ITestOutputHelper output) : IDisposable
             var metrics = await Task.WhenAll(cluster.All.Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics")));
             lines = [.. metrics.SelectMany(static text => text.Split('\n'))];
             int parked = Named("cluster_shard_parked{").Count(static line => line.EndsWith(" 1", StringComparison.Ordinal));
-            return parked == cluster.All.Length * (Shards + 1) ? null : $"{parked} are parked";
+            return parked == cluster.All.Length * Shards ? null : $"{parked} are parked";
         });
         return string.Join('\n', Named("cluster_shard_commit_lsn{").Concat(Named("cluster_shard_parkings_total{")));
 

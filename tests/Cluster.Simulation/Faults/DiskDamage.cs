@@ -4,6 +4,7 @@ using Cluster.Storage;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
+using Cluster.TestSupport.Storage;
 
 namespace Cluster.Simulation.Faults;
 
@@ -28,15 +29,19 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
 
     public bool HasStruck { get; private set; }
 
-    /// <summary>Whether a folder that was hit fails the check of `cluster verify`.</summary>
+    /// <summary>Whether a folder that was hit fails the check of `cluster verify`, or would after a power loss.</summary>
     public bool Remains(ShardGroup shard, SimulatedNode node)
     {
         if (!_hits.Exists(IsThere))
             return false;
-        if (node.HasFolder(shard) && !LogVerifier.Verify(node.Disk.Files.Fork(), SimulatedDisk.FolderOf(shard)).Opens)
+        // A repair whose sync has failed is only in the page cache.
+        if (node.HasFolder(shard) && (Fails(node.Disk.Files.Fork()) || Fails(node.Disk.Files.AfterPowerLoss(new Random(0)))))
             return true;
         _hits.RemoveAll(IsThere);
         return false;
+
+        bool Fails(SimulatedFileLayer files) =>
+            files.FolderExists(SimulatedDisk.FolderOf(shard)) && !LogVerifier.Verify(files, SimulatedDisk.FolderOf(shard)).Opens;
 
         bool IsThere(Hit hit) => (hit.Shard, hit.Node) == (shard, node);
     }

@@ -69,7 +69,7 @@ public sealed partial class PeerLink
             NoteRoundTrip(TimeSpan.FromMicroseconds(_clocks.Hybrid.Steady - reading.EchoSteady - reading.Held));
     }
 
-    /// <summary>A pull waits at the leader for up to one heartbeat, and its replica gives it up after two.</summary>
+    /// <summary>Above one heartbeat, idle shards do not stay parked, and a burst of writes can cost a leader its majority.</summary>
     private void NoteRoundTrip(TimeSpan roundTrip)
     {
         _slowReadings = roundTrip > _settings.HeartbeatInterval ? _slowReadings + 1 : 0;

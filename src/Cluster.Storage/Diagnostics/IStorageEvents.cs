@@ -54,6 +54,11 @@ public interface IStorageEvents
     {
     }
 
+    /// <summary>An opening has found a file of the shared WAL damaged, or else its last round torn.</summary>
+    void SharedWalIncomplete(string path, bool isDamaged)
+    {
+    }
+
     /// <summary>A merge completed.</summary>
     void Merged(int shard, Lsn through, long replacedBytes, long writtenBytes)
     {

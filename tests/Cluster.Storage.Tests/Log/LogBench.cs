@@ -269,6 +269,10 @@ internal sealed class LogBench : ILogListener, IRecordReplay
             OnOpening?.Invoke(progress);
         }
 
+        public List<(string Path, bool IsDamaged)> IncompleteShared { get; } = [];
+
+        public void SharedWalIncomplete(string path, bool isDamaged) => IncompleteShared.Add((path, isDamaged));
+
         public List<string> Doubted { get; } = [];
 
         public void AcknowledgedMayBeMissing(int shard, string folder, Lsn last) => Doubted.Add(folder);

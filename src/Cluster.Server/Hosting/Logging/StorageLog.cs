@@ -54,6 +54,12 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
     public void SharedWalFailed(Exception cause) =>
         log.LogWarning("the shared WAL has failed, so each shard syncs its own log for a while: {Cause}", cause.Message);
 
+    public void SharedWalIncomplete(string path, bool isDamaged)
+    {
+        if (isDamaged) log.LogWarning("found damage in {Path}: check this disk", path);
+        else log.LogWarning("truncated the torn tail of {Path}: it was never fully synced", path);
+    }
+
     public void AcknowledgedMayBeMissing(int shard, string folder, Lsn last) =>
         log.LogError(
             "shard {Shard}: {Folder} was repaired, or was written with fsync = interval or os and the machine went down, "

@@ -5,7 +5,8 @@ namespace Cluster.Storage.Log;
 
 /// <summary>What a file of the shared WAL holds for each shard.</summary>
 /// <param name="IsWhole">False if entries that were synced may be missing.</param>
-internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsWhole)
+/// <param name="IsTorn">Its last round is incomplete, and is left out.</param>
+internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsWhole, bool IsTorn)
 {
     /// <summary>Blocks.</summary>
     public static SharedContent Read(IFileLayer files, string path)
@@ -24,7 +25,7 @@ internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsW
         }
 
         var entries = new List<SharedEntry>();
-        var isWhole = SharedFormat.Read(bytes, entries);
-        return new SharedContent(entries.ToLookup(static entry => entry.Shard), isWhole && isReadable);
+        var isWhole = SharedFormat.Read(bytes, entries, out var isTorn);
+        return new SharedContent(entries.ToLookup(static entry => entry.Shard), isWhole && isReadable, isTorn);
     }
 }

@@ -47,15 +47,18 @@ internal static class SharedFormat
     /// Adds the entries of all valid rounds. Returns false if synced ones are missing. A round is written only after everything before it
     /// was synced, so an invalid round is torn only if it is the last.
     /// </summary>
-    public static bool Read(ReadOnlyMemory<byte> file, List<SharedEntry> entries)
+    /// <param name="isTorn">A part of such a last round is there.</param>
+    public static bool Read(ReadOnlyMemory<byte> file, List<SharedEntry> entries, out bool isTorn)
     {
         var bytes = file.Span;
+        isTorn = false;
         var hasHeader = ChecksummedBlock.IsIntact(bytes, Magic, HeaderBytes);
         if (hasHeader ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..]) != Version : RoundLength(bytes, HeaderBytes) == 0)
             return bytes.Length <= HeaderBytes;
         var id = bytes.Slice(hasHeader ? IdOffset : HeaderBytes + IdOffset, sizeof(ulong));
         var isWhole = true;
-        for (int at = HeaderBytes, expected = at; at <= bytes.Length - RoundHeaderBytes;)
+        var expected = HeaderBytes;
+        for (var at = expected; at <= bytes.Length - RoundHeaderBytes;)
         {
             var next = bytes[(at + IdOffset)..].IndexOf(id);
             if (next < 0)
@@ -72,6 +75,7 @@ internal static class SharedFormat
             at = expected = at + length;
         }
 
+        isTorn = bytes.Length - expected >= RoundHeaderBytes && bytes[(expected + IdOffset)..].StartsWith(id);
         return isWhole;
     }
 

@@ -70,7 +70,7 @@ internal sealed class SharedWal : IDisposable
             needed = [.. _kept.Where(kept => kept.Value.Shards.Contains(shard))];
         }
 
-        return [.. needed.Select(kept => kept.Value.Read(_environment.Files, kept.Key))];
+        return [.. needed.Select(kept => kept.Value.Read(_environment, kept.Key))];
     }
 
     /// <summary>The shard's segments are synced, and its state has no ticket. Its entries are void. Blocks.</summary>
@@ -163,10 +163,14 @@ internal sealed class SharedWal : IDisposable
 
         public bool IsOfLane { get; set; }
 
-        public SharedContent Read(IFileLayer files, string path)
+        public SharedContent Read(StorageEnvironment environment, string path)
         {
             lock (_reading)
-                return _content ??= SharedContent.Read(files, path);
+            {
+                if (_content is null && (_content = SharedContent.Read(environment.Files, path)) is not { IsWhole: true, IsTorn: false })
+                    environment.Events.SharedWalIncomplete(path, isDamaged: !_content.IsWhole);
+                return _content;
+            }
         }
     }
 }

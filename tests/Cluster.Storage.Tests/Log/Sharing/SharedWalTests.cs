@@ -164,6 +164,19 @@ public sealed class SharedWalTests
         Assert.True(noticed > 1000 && harmless > 0, $"{noticed} noticed, {harmless} harmless");
     }
 
+    [Fact, Trait("Guarantee", "G6")]
+    public void A_torn_last_round_is_left_out_with_one_warning()
+    {
+        var bench = AfterPowerLoss(new SharedBench(2).Open().Write(rounds: 3));
+        var path = Assert.Single(bench.WalFiles);
+        bench.Files.Zero(path, bench.Files.ReadAll(path).AsSpan().IndexOf(LogBench.Payload(3, 1, 40)), 40);
+
+        bench.Open();
+
+        Assert.Equal([(path, false)], bench.Machine.Events.IncompleteShared);
+        Assert.All(bench.Shards, static shard => Assert.True(shard.Log is { LastLsn.Value: 2, Recovery.MayHaveLostAcknowledged: false }));
+    }
+
     [Fact]
     public void A_replay_leaves_batches_that_a_repair_has_laid_out_differently()
     {

@@ -83,9 +83,10 @@ internal sealed class StagedEvents
         _scratch.Reset();
     }
 
+    /// <summary>Also while nobody caches: a client may begin to, and read directly (C70), before a long command has ended.</summary>
     public void NoteFlush()
     {
-        if (Broker is { IsTracked: true }) Append(_bytes, EventKind.AllKeysChanged, default, default);
+        if (Broker is not null) Append(_bytes, EventKind.AllKeysChanged, default, default);
     }
 
     public void NoteRead(ReadOnlySpan<byte> key)

@@ -14,6 +14,22 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task A_cache_that_begins_during_a_long_script_learns_of_its_swap_of_databases()
+    {
+        const string Script = "redis.call('swapdb', 0, 1) while redis.call('pubsub', 'numsub', 'end')[2] == 0 do end return 1";
+        var busy = await ConnectAsync("SET k old");
+        await busy.SendAsync(RespClient.Encode("EVAL", Script, "0"));
+        Assert.True(SpinWait.SpinUntil(() => Shards.Backend.Directory.Scripts.Oldest()?.Duration.TotalMilliseconds > 50, 20_000));
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON");
+        Assert.Equal(["old"], await RunAsync(cache, "GET k"));
+
+        await ConnectAsync("SUBSCRIBE end");
+        await busy.ReplyAsync();
+
+        Assert.Equal(["invalidate _"], await RunAsync(cache, "PING"));
+    }
+
+    [Fact]
     public async Task Node_redis_is_told_its_keys_by_name_when_changes_may_have_been_missed()
     {
         var cache = await ConnectAsync("HELLO 3", "CLIENT SETINFO LIB-NAME node-redis", "CLIENT TRACKING ON", "GET k");

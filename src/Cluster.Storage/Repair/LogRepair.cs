@@ -51,7 +51,7 @@ public static class LogRepair
             throw new LogRepairException(
                 $"{folder} has neither a state file nor a segment that can be read. Move the folder away: "
                 + "the replica then starts empty under a new incarnation.");
-        if (damage is null && !rebuild && !(acceptLoss && before.IsDoubtful))
+        if (damage is null && !rebuild && !(acceptLoss && (before.IsDoubtful || before.IsSharedWalDamaged)))
             return new LogRepairReport(before.Last, Lsn.None, Lsn.None, null, StateRebuilt: false, Counts: !before.IsDoubtful);
 
         cancellation.ThrowIfCancellationRequested();
@@ -69,7 +69,7 @@ public static class LogRepair
         }
 
         using var state = ShardStateFile.Open(files, folder);
-        state.Save(state.Current with { Doubtful = true, ClosedCleanly = false, BootId = environment.BootId });
+        state.Save(state.Current with { Doubtful = true, ClosedCleanly = false, BootId = environment.BootId, Ticket = 0 });
         environment.CrashPoints.Reached("repair.marked");
         if (damage is not null && before.Manifest is { } merged && merged.RegardedCommit >= damage.Lsn)
             LowerManifest(environment, folder, merged, damage.Lsn - 1);

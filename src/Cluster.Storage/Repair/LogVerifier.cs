@@ -94,6 +94,7 @@ public sealed class LogVerifier
             Synced = state?.Synced,
             StateDamage = stateDamage,
             IsDoubtful = state?.Doubtful ?? true,
+            IsSharedWalDamaged = !_shared.IsWhole,
             TruncationUnfinished = truncationUnfinished,
             Damage = damage,
             Manifest = _manifest,

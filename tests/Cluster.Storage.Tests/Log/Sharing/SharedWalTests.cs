@@ -232,6 +232,22 @@ public sealed class SharedWalTests
         Assert.Equal(new Lsn(5), bench.Machine.Open().Log.LastLsn);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_verification_reports_a_shared_wal_that_is_damaged_or_missing(bool isMissing)
+    {
+        var bench = AfterPowerLoss(new SharedBench(2).Open().Write(rounds: 5));
+        Assert.False(Verify().IsSharedWalDamaged);
+
+        if (isMissing)
+            bench.Files.DeleteFolder(SharedBench.WalFolder);
+        else
+            bench.Files.FlipBit(bench.WalFiles[0], 100 * 8);
+
+        Assert.True(Verify().IsSharedWalDamaged);
+
+        LogVerification Verify() => LogVerifier.VerifyPluginLog(bench.Files, SharedBench.FolderOf(0), null, default);
+    }
+
     [Fact]
     public void A_shared_wal_of_version_1_is_replayed()
     {

@@ -50,7 +50,7 @@ public sealed class ShardLog
         try
         {
             var recovery = opening.Run(replay);
-            options.SharedWal?.Opened(options.Shard);
+            options.SharedWal?.Release(options.Shard);
             var log = new ShardLog(options, opening, recovery);
             if (options.NodeState?.IsPoisoned(options.Shard) == true)
                 options.NodeState.SavePoisoned(options.Shard, poisoned: false, static _ => { });

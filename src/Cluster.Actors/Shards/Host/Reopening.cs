@@ -62,6 +62,7 @@ internal abstract record Reopening
             try
             {
                 SnapshotInstall.Delete(shard.Options.Environment, shard.Options.Folder);
+                shard.Options.SharedWal?.Release(shard.Shard);
             }
             catch (StorageFailedException e)
             {

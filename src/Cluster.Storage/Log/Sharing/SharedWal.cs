@@ -73,8 +73,8 @@ internal sealed class SharedWal : IDisposable
         return [.. needed.Select(kept => kept.Value.Read(_environment, kept.Key))];
     }
 
-    /// <summary>The shard's segments are synced, and its state has no ticket. Its entries are void. Blocks.</summary>
-    public void Opened(int shard)
+    /// <summary>The shard has opened, or its folder is deleted for good. Its entries are void. Blocks.</summary>
+    public void Release(int shard)
     {
         List<string> unused = [];
         lock (_gate)

@@ -86,6 +86,10 @@ public sealed class ShardTimes
     /// <inheritdoc cref="TimePoint.Idle"/>
     internal long IdleAfter(Lsn lsn) => _lsns.BinarySearch(lsn) is >= 0 and var at ? _points[at].Idle : 0;
 
+    /// <summary>The part of that idle time which had surely passed at that moment.</summary>
+    internal long IdleBy(Lsn lsn, long time) =>
+        _lsns.BinarySearch(lsn) is >= 0 and var at ? Math.Clamp(time - _points[at].Latest, 0, _points[at].Idle) : 0;
+
     /// <summary>The clock jumps between that record and the next one that a side object dates.</summary>
     public bool JumpsAfter(Lsn lsn) => _points.ElementAtOrDefault(IndexThrough(lsn) + 1)?.Step == TimeStep.Jump;
 

@@ -49,7 +49,7 @@ public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyLi
 
     public IfUncertain IfUncertain { get; init; }
 
-    /// <summary>For a restore of everything: for how long the shard is known to have rested after its last record, µs.</summary>
+    /// <summary>Without <see cref="Time"/>: how long the shard has rested between its last record and the restored moment, µs.</summary>
     internal long Idle { get; init; }
 
     internal long CompleteTime => (ThroughTime ?? 0) + Idle;

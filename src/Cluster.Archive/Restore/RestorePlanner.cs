@@ -138,7 +138,13 @@ public static class RestorePlanner
         {
             var steps = Cut(chain, step => step.After < last.Through);
             Lsn? through = first == last && last.After == last.Through ? last.After : null;
-            return (new(shard.Shard, chain, steps, through, first.Stamp) { Cuts = (lower, upper), IfUncertain = target.IfUncertain }, null);
+            var plan = new ShardRestorePlan(shard.Shard, chain, steps, through, first.Stamp)
+            {
+                Cuts = (lower, upper),
+                IfUncertain = target.IfUncertain,
+                Idle = first.Stamp is null ? times.IdleBy(first.After, time) : 0,
+            };
+            return (plan, null);
         }
 
         if (Last(shard, item => item.StartMark.Lsn <= first.After) is not { } before)

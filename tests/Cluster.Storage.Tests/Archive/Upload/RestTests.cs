@@ -33,6 +33,23 @@ public sealed class RestTests
     }
 
     [Fact]
+    public async Task A_restore_into_a_rest_counts_times_to_live_from_its_target()
+    {
+        await using var bench = new UploadBench();
+        using var shard = new ReplicatedShard(4);
+        var archiver = await bench.StartAsync(1);
+        shard.Write(5);
+        await bench.CatchUpAsync(archiver, shard);
+        var target = shard.Rest(Hour) - 60_000_000;
+        await bench.CatchUpAsync(archiver, shard);
+
+        var plan = RestorePlanner.Plan([await ChainsAsync(bench)], RestoreTarget.AtTime(target));
+        plan = await new RestoreResolver(bench.Store, bench.Place, [], ArchiveBench.Retries).ResolveAsync(plan);
+
+        Assert.Equal(target, plan.MomentOf(Assert.Single(plan.Shards)));
+    }
+
+    [Fact]
     public async Task A_rest_counts_only_once_its_last_record_is_archived()
     {
         await using var bench = new UploadBench();

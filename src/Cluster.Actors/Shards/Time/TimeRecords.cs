@@ -14,6 +14,9 @@ namespace Cluster.Actors.Shards;
 /// </remarks>
 internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, ReplicaParking parking)
 {
+    /// <summary>A rest lags by twice the permitted skew. With more, a restore of a recent moment would give up waiting for it.</summary>
+    private const long SkewMicrosMax = 2_000_000;
+
     private readonly ShardStore _store = context.Store;
     private readonly long _intervalMicros = (long)context.Settings.TimeRecordInterval.TotalMicroseconds;
     private Lsn _newest;
@@ -27,8 +30,10 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
 
     public long DueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
 
+    private bool MayRest => context.Cell.ArchivesRests && clock.SkewMax <= SkewMicrosMax;
+
     /// <summary>A rest takes two steps: one reads its time, and the next finds the proof.</summary>
-    private long StepMicros => context.Cell.ArchivesRests ? _intervalMicros / 2 : _intervalMicros;
+    private long StepMicros => MayRest ? _intervalMicros / 2 : _intervalMicros;
 
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
@@ -43,7 +48,7 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
         // The last space on a disk is left for more important records.
         bool hasRoom = _store.Log.Shortage is null;
         bool endsSegment = hasRoom && IsSegmentOld();
-        if (!isWanted && !endsSegment && context.Cell.ArchivesRests)
+        if (!isWanted && !endsSegment && MayRest)
         {
             Rest(term, now);
             return;

@@ -17,7 +17,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
     private readonly ManualTimeProvider _time = new();
     private readonly Queue<Action> _diskWork = new();
 
-    public ManualNode(ShardSettings? settings = null, long walKeepBytes = 1L << 30)
+    public ManualNode(ShardSettings? settings = null, long walKeepBytes = 1L << 30, TimeSpan? skewMax = null)
     {
         settings ??= new ShardSettings();
         Advance(seconds: 100);
@@ -48,7 +48,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
             Ticker = new ShardTicker(_time, TimeSpan.FromDays(1)),
             Workers = this,
             Transfers = new NodeTransfers(_time, this),
-            Hybrid = new HybridClock(_time),
+            Hybrid = skewMax is { } skew ? new HybridClock(_time, skew) : new HybridClock(_time),
             Time = _time,
             NextSeed = static () => 1,
         };

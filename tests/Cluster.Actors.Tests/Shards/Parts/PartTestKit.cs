@@ -10,9 +10,9 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
 {
     private protected static readonly Guid Self = ManualNode.Self, Second = ManualNode.Second, Third = ManualNode.Third;
 
-    protected PartTestKit(ShardSettings? settings = null, long walKeepBytes = 1L << 30)
+    protected PartTestKit(ShardSettings? settings = null, long walKeepBytes = 1L << 30, TimeSpan? skewMax = null)
     {
-        Node = new ManualNode(settings, walKeepBytes);
+        Node = new ManualNode(settings, walKeepBytes, skewMax);
         var opening = Node.Local.OpenAsync();
         Node.RunDiskWork();
         Assert.True(opening.IsCompletedSuccessfully, $"{opening.Exception}");

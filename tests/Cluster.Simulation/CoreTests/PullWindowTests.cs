@@ -66,6 +66,17 @@ public sealed class PullWindowTests
     }
 
     [Fact]
+    public void Records_on_their_way_do_not_count_as_appended()
+    {
+        Start(300_000, 12_500_000);
+        var before = _follower.Core.Last;
+
+        Run(2_000_000, appendsPerStep: 1);
+
+        Assert.InRange(_leader.Core.MemberAt(0).Appended.Value, before.Value + 1, _follower.Core.Last.Value);
+    }
+
+    [Fact]
     public void Steady_writes_on_a_short_path_get_one_reply_per_pull()
     {
         Start(2_000, 125_000_000);

@@ -54,6 +54,9 @@ internal sealed class MemberProgress(Member member, bool voter, PullWindow windo
 
     public PullWindow Window { get; } = window;
 
+    /// <summary>The end of its log at the newest pull that matched.</summary>
+    public Lsn Appended { get; set; }
+
     /// <summary>With the part's offset, where the next reply starts.</summary>
     public Lsn PullAfter { get; set; }
 

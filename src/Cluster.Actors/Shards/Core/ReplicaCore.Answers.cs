@@ -34,6 +34,7 @@ public sealed partial class ReplicaCore
         member.HasPull = false;
         if (!member.Window.Take(pull, (member.PullAfter, member.PullPartOffset), now))
         {
+            member.Appended = Lsn.Min(pull.After, member.PullAfter);
             TryAnswer(member, now);
         }
         else if (pull.After.Next < _first || (_first > Lsn.First && pull.After.Next == _first && _terms.TermAt(pull.After).IsNone))
@@ -51,7 +52,7 @@ public sealed partial class ReplicaCore
         else
         {
             member.HasPull = true;
-            member.PullAfter = pull.After;
+            member.PullAfter = member.Appended = pull.After;
             member.PullApplied = pull.Applied;
             member.PullPartOffset = Math.Max(0, pull.PartOffset);
             member.PullPartTerm = pull.PartTerm;

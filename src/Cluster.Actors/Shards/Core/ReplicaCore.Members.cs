@@ -18,7 +18,7 @@ public sealed partial class ReplicaCore
     {
         MemberProgress member = _members[index];
         return new MemberView(
-            member.Member, member.IsVoter, member.Durable, member.Applied, member.PullAfter, member.Echo, member.Snapshot);
+            member.Member, member.IsVoter, member.Durable, member.Applied, member.Appended, member.Echo, member.Snapshot);
     }
 
     /// <summary>A snapshot is being sent to a member. The shard is not parked until that has ended.</summary>

@@ -35,7 +35,7 @@ public sealed class ArchiveLease(
     private const int BytesMax = 1 << 20;
 
     /// <summary>Only a lease shows that a term ended in a rest. Without it the rest counts as downtime.</summary>
-    private const int RestsPerShard = 4;
+    private const int RestsPerBranch = 4;
 
     private readonly string _name = root + ArchiveNames.Lease(node);
     private string? _tag;
@@ -90,9 +90,9 @@ public sealed class ArchiveLease(
     /// <summary>Later renewals store these too. A rest replaces an earlier one of its term.</summary>
     internal void Keep(IEnumerable<ArchiveRest> rests) => _rests =
     [
-        .. _rests.Concat(rests).GroupBy(static rest => rest.Shard).OrderBy(static ofShard => ofShard.Key).SelectMany(static ofShard =>
-            ofShard.OrderByDescending(static rest => (rest.Branch, rest.Last, rest.Through))
-                .DistinctBy(static rest => (rest.Branch, rest.Term)).Take(RestsPerShard)),
+        .. _rests.Concat(rests).GroupBy(static rest => (rest.Shard, rest.Branch)).OrderBy(static branch => branch.Key)
+            .SelectMany(static branch => branch.OrderByDescending(static rest => (rest.Last, rest.Through))
+                .DistinctBy(static rest => rest.Term).Take(RestsPerBranch)),
     ];
 
     /// <summary>Checks whether the lease can be taken now, and stores the tag to replace (null if there is no lease).</summary>

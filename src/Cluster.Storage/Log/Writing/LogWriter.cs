@@ -84,6 +84,9 @@ internal sealed class LogWriter : IStorageParticipant
     /// <summary>A power loss takes nothing up to here. Lane only.</summary>
     public Lsn Durable => new(_member is null ? _synced : Math.Max(_synced, _flushed));
 
+    /// <summary>It has records that are synced only in the shared WAL. Lane only.</summary>
+    public bool Owes => _member?.OwesFrom is not null;
+
     /// <summary>Any thread.</summary>
     public Lsn Commit => new(Volatile.Read(ref _commit));
 

@@ -12,9 +12,12 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
     /// <summary>
     /// Small writes also zero-fill ahead, so that most syncs overwrite existing blocks and need no journal commit
     /// (docs/decisions/0001-log-files-and-shard-count.md).
-    /// This is skipped for writes of half a step or more, and on a nearly full disk.
+    /// This is skipped for writes of half a step or more, on a nearly full disk, and while a shared sync stands in for the file's own.
     /// </summary>
     private const int ZeroStepBytes = 256 << 10;
+
+    /// <summary>The lane's other logs wait while one pays its sync, so it leaves at most this much to that sync.</summary>
+    private const int WriteBackBytes = 1 << 20;
 
     private static readonly nint ZeroBlock = (nint)NativeMemory.AllocZeroed(ZeroStepBytes);
 
@@ -23,6 +26,9 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
     private Segment? _active = active;
     private long _fileBytes = active?.File?.Length ?? 0;
     private bool _dirty;
+
+    /// <summary>Written while the log owed its sync, and not yet handed to the disk.</summary>
+    private long _owedBytes;
 
     public static ReadOnlySpan<byte> Zeros => new((void*)ZeroBlock, ZeroStepBytes);
 
@@ -58,7 +64,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         try
         {
             _active.File!.Sync();
-            _dirty = false;
+            (_dirty, _owedBytes) = (false, 0);
         }
         catch
         {
@@ -170,7 +176,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         var end = last.FileOffset + last.Length;
         var fileEnd = Math.Max(_fileBytes, end);
         var batchRanges = _ranges.Count;
-        if (end > _fileBytes && end - start < ZeroStepBytes / 2 && _environment.Space?.Shortage is null)
+        if (end > _fileBytes && end - start < ZeroStepBytes / 2 && !log.Owes && _environment.Space?.Shortage is null)
         {
             var zeros = (int)Math.Min(ZeroStepBytes - (end % ZeroStepBytes), Math.Max(0, options.SegmentBytes - end));
             if (zeros > 0)
@@ -181,6 +187,12 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         _dirty = true;
         segment.File!.Write(start, CollectionsMarshal.AsSpan(_ranges));
         _fileBytes = fileEnd;
+        if (log.Owes && (_owedBytes += end - start) >= WriteBackBytes)
+        {
+            segment.File.StartWriteBack();
+            _owedBytes = 0;
+        }
+
         foreach (var batch in batches)
             segment.Written(batch.First, batch.Last, batch.FileOffset, batch.Chunk.Span(batch.Start, batch.Length), batch.DigestBefore);
         log.NoteWritten(last.Last, start, CollectionsMarshal.AsSpan(_ranges)[..batchRanges]);

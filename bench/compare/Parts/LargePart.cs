@@ -13,6 +13,8 @@ internal static class LargePart
         Work Large(Work work) => work.Pipelined() with { Keys = session.Options.Megabytes * 1000, ValueBytes = ValueBytes };
         var (reads, writes) = (session.Selected(Large(Work.Get)), session.Selected(Large(Work.Set)));
         if (reads is not [] || writes is not []) session.Fill(contenders, Large(Work.Set));
+        // The system may have dropped the first server's files from memory while the others were filled.
+        for (int pass = 0; pass < 2 && reads is [var read]; pass++) session.Fill(contenders, read);
         if (reads is not []) results.Large = session.Rounds(contenders, reads);
         if (writes is not [var write]) return;
         session.Warm([.. contenders.Where(contender => contender.Server is { IsCold: true })], writes);

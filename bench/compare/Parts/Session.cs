@@ -45,7 +45,7 @@ internal sealed class Session(Options options)
         return server;
     }
 
-    /// <summary>Writes every key of the work to each server.</summary>
+    /// <summary>Sends the work for every key to each server.</summary>
     public void Fill(IEnumerable<Contender> contenders, Work work)
     {
         foreach (var contender in contenders.DistinctBy(contender => contender.Server))

@@ -41,6 +41,7 @@ public sealed class MergeStressTests : IDisposable, ILogListener
         {
             Overwrite(store, random, ref version);
             most = Math.Max(most, store.MergeStatus.DiskBytes);
+            Assert.True(SpinWait.SpinUntil(() => HasKeptUp(store), TimeSpan.FromSeconds(60)), "a merge does not end");
             Assert.Null(_failure);
             Assert.Null(store.MergeStatus.Failure);
         }
@@ -58,6 +59,13 @@ public sealed class MergeStressTests : IDisposable, ILogListener
         for (var key = 0; key < Keys; key++)
             Assert.Equal(_committed[key], ReadVersion(again, key));
         Close(again);
+    }
+
+    /// <summary>Nothing slows a writer down for a merge, so one that gets no processor for a moment would let the files grow.</summary>
+    private static bool HasKeptUp(ShardStore store)
+    {
+        store.ReclaimMemory();
+        return store.MergeStatus is not { Running: true, DiskBytes: > 3L * Keys * (ValueBytes + 60) };
     }
 
     private void Overwrite(ShardStore store, Random random, ref long version)

@@ -79,7 +79,7 @@ internal sealed record Options
         var options = new Options();
         foreach (string[] pair in arguments.Chunk(2))
         {
-            if (pair is not [var name, var value]) throw new ArgumentException($"{pair[0]} is not an option with a value");
+            if (pair is not [var name, var value]) throw new ArgumentException($"{pair[0]} is unknown, or lacks its value");
             options = options.With(name, value) with { Command = options.Command + Shown(name, value) };
         }
 
@@ -94,7 +94,7 @@ internal sealed record Options
         return name switch
         {
             "--only" => this with { Only = value.Split(',') },
-            "--rows" => this with { Rows = new Regex(value) },
+            "--rows" => this with { Rows = Pattern() },
             "--before" => this with { Before = Existing() },
             "--program" => this with { Program = Existing() },
             "--rounds" => this with { Rounds = Count() },
@@ -117,6 +117,18 @@ internal sealed record Options
         };
 
         string Existing() => File.Exists(value) ? Path.GetFullPath(value) : throw new ArgumentException($"{name}: {value} does not exist");
+
+        Regex Pattern()
+        {
+            try
+            {
+                return new Regex(value);
+            }
+            catch (RegexParseException error)
+            {
+                throw new ArgumentException($"{name}: {error.Message}", error);
+            }
+        }
 
         int Count() => int.TryParse(value, CultureInfo.InvariantCulture, out int count) && count > 0
             ? count

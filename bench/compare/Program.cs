@@ -47,5 +47,6 @@ catch (Exception error)
 }
 
 if (place.IsDisposed) return 1;
+if (session.Problems.Count == 0 && !Tables.Of(results, options).Any()) session.Complain("nothing was measured: check --only and --rows");
 Publisher.Write(session, results, launcher.Versions);
 return session.Problems.Count == 0 ? 0 : 1;

@@ -45,7 +45,7 @@ internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results
         };
         var server = new Server(target, []) { IsCold = true };
         Contender aware = new(Names.Cluster, server) { Routing = Routing.Leaders }, spread = new($"{Names.Cluster}, any node", server);
-        if (_options.Has("three"))
+        if (_options.Has("three") && Works is not [])
         {
             session.Fill([aware], Work.Set);
             results.Three = session.Rounds([aware, spread], Works);

@@ -164,7 +164,7 @@ public static class RestorePlanner
                 ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}"
                 : "there is no point in time to which all shards can be restored";
             var advice = obstacle == RestoreObstacle.TooLate
-                ? " The archive of a running cluster lags by ten to twenty seconds. --latest restores everything that is archived."
+                ? " Idle shards are archived up to twenty seconds later. --latest restores everything that is archived."
                 : "";
             if (times.Uncertain().Any())
                 advice += " The cluster's clock was set back; if it was right before that, add --if-uncertain stamped.";

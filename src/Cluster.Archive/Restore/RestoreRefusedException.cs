@@ -14,6 +14,9 @@ public sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> proble
     public IReadOnlyList<ArchiveFinding> Damage { get; } = damage;
 
     private static string Describe(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage, string? advice) =>
-        string.Join(" ", [.. problems.Select(static problem => problem.Text).Distinct(),
+        string.Join(" ", [.. problems.DistinctBy(Subject).Select(static problem => problem.Text),
             .. damage.Select(static finding => $"{finding.Name}: {finding.Text}."), .. advice is null ? (string[])[] : [advice]]);
+
+    /// <summary>A time that is too late gets the same advice for every shard.</summary>
+    private static string Subject(RestoreProblem problem) => problem.Kind == RestoreObstacle.TooLate ? "" : problem.Text;
 }

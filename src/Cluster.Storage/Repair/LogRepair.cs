@@ -51,7 +51,7 @@ public static class LogRepair
             throw new LogRepairException(
                 $"{folder} has neither a state file nor a segment that can be read. Move the folder away: "
                 + "the replica then starts empty under a new incarnation.");
-        if (damage is null && !rebuild && !(acceptLoss && (before.IsDoubtful || before.IsSharedWalDamaged)))
+        if (damage is null && !rebuild && !(acceptLoss && (before.IsDoubtful || before.SharedWalDamage is not null)))
             return new LogRepairReport(before.Last, Lsn.None, Lsn.None, null, StateRebuilt: false, Counts: !before.IsDoubtful);
 
         cancellation.ThrowIfCancellationRequested();

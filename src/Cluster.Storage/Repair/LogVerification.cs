@@ -36,8 +36,8 @@ public sealed record LogVerification
     /// <summary>The replica may have lost acknowledged records and does not count until it has a new incarnation.</summary>
     public required bool IsDoubtful { get; init; }
 
-    /// <summary>The log depends on the shared WAL, which is damaged or missing. After a power loss it opens in doubt.</summary>
-    public bool IsSharedWalDamaged { get; init; }
+    /// <summary>What is damaged or missing in the shared WAL, if the log depends on it. After a power loss it opens in doubt.</summary>
+    public string? SharedWalDamage { get; init; }
 
     /// <summary>The next open will complete an interrupted truncation.</summary>
     public required bool TruncationUnfinished { get; init; }

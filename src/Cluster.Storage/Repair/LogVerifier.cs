@@ -94,7 +94,7 @@ public sealed class LogVerifier
             Synced = state?.Synced,
             StateDamage = stateDamage,
             IsDoubtful = state?.Doubtful ?? true,
-            IsSharedWalDamaged = !_shared.IsWhole,
+            SharedWalDamage = _shared.Damage,
             TruncationUnfinished = truncationUnfinished,
             Damage = damage,
             Manifest = _manifest,

@@ -1,5 +1,6 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using static Cluster.Storage.Repair.SegmentDump;
 
@@ -16,9 +17,24 @@ public static class StorageDump
         var name = Path.GetFileName(path);
         if (name == ShardManifestFile.FileName)
             return WriteManifest(files, path, output);
+        if (name.EndsWith(SharedWal.Suffix, StringComparison.Ordinal))
+            return WriteShared(SharedContent.Read(files, path), output);
         return DataFileInfo.IsName(name)
             ? WriteDataFile(files, path, output, records, cancellation)
             : SegmentDump.Write(files, path, output, records, cancellation);
+    }
+
+    private static bool WriteShared(SharedContent content, TextWriter output)
+    {
+        foreach (var entry in content.Entries.SelectMany(static ofShard => ofShard))
+            Line(output, $"entry: shard {entry.Shard}, length {entry.Bytes.Length}, ticket {entry.Ticket:x16}, ",
+                $"segment id {entry.SegmentId:x16}, offset {entry.Offset}");
+        var count = content.Entries.Sum(static ofShard => ofShard.Count());
+        if (content.Damage is null)
+            Line(output, $"end: {count} entries of the shared WAL{(content.IsTorn ? ", and a torn last round" : "")}");
+        else
+            Line(output, $"damage: a round that was synced is not valid; {count} entries are intact");
+        return content.Damage is null;
     }
 
     private static bool WriteManifest(IFileLayer files, string path, TextWriter output)

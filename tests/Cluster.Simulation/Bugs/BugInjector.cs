@@ -37,7 +37,7 @@ internal sealed class BugInjector(SimulationOptions options)
         const string Folder = $"{SimulatedDisk.Folder}/{SharedWal.FolderName}";
         if (_bug != SeamBug.SharedWalDeletedEarly || !node.Disk.Files.FolderExists(Folder))
             return;
-        foreach (string name in node.Disk.Files.ListFiles(Folder))
+        foreach (string name in node.Disk.Files.ListFiles(Folder).Except([SharedWal.MarkerName]))
             node.Disk.Files.Delete($"{Folder}/{name}");
     }
 

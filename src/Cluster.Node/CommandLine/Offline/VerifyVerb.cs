@@ -67,7 +67,7 @@ internal static class VerifyVerb
             var found = isOfPlugin
                 ? LogVerifier.VerifyPluginLog(Platform.Files, folder, Show, cancellation)
                 : LogVerifier.Verify(Platform.Files, folder, Show, cancellation);
-            opens = found.Opens && !found.IsSharedWalDamaged;
+            opens = found.Opens && found.SharedWalDamage is null;
             text = Describe(found);
         }
         catch (StorageException e)
@@ -91,7 +91,7 @@ internal static class VerifyVerb
         {
             { StateDamage: { } state } => $"DAMAGED: {state}",
             { ManifestDamage: { } list } => $"DAMAGED: {list}",
-            { IsSharedWalDamaged: true, Opens: true } => "DAMAGED: the folder shared-wal is damaged or missing. The shard opens, "
+            { SharedWalDamage: { } shared, Opens: true } => $"DAMAGED: {shared}. The shard opens, "
                 + "but after a power loss it may lack acknowledged records",
             { Damage: { IsTornTail: true } torn } => $"ok; a torn tail at offset {torn.Offset} of {Path.GetFileName(torn.Path)} "
                 + $"({torn.Reason}) will be truncated, nothing durable is missing",

@@ -19,7 +19,7 @@ internal static class WalVerb
     {
         var file = new Argument<string>("FILE")
         {
-            Description = "A segment file, a tail saved by a truncation, a data file, or shard.manifest.",
+            Description = "A segment file, a tail saved by a truncation, a data file, a file of the shared WAL, or shard.manifest.",
         };
         var records = new Option<bool>("--records") { Description = "Prints the records of each batch too." };
         var dump = new Command("dump", "Prints the header and the batches of a file; exit code 1 if it is damaged.") { file, records };

@@ -60,7 +60,7 @@ internal sealed class LogOpener(ShardLogOptions options) : IDisposable
             Active = copy;
         }
 
-        var recovery = Settle(created, mayLackShared: !shared.IsWhole && MayHaveLostPages(_state.Current));
+        var recovery = Settle(created, mayLackShared: shared.Damage is not null && MayHaveLostPages(_state.Current));
         _watch.Report(OpeningPhase.Open);
         return recovery;
     }

@@ -4,10 +4,13 @@ using Cluster.Storage.Integrity;
 namespace Cluster.Storage.Log;
 
 /// <summary>What a file of the shared WAL holds for each shard.</summary>
-/// <param name="IsWhole">False if entries that were synced may be missing.</param>
+/// <param name="Damage">Why entries that were synced may be missing, or null.</param>
 /// <param name="IsTorn">Its last round is incomplete, and is left out.</param>
-internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsWhole, bool IsTorn)
+internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, string? Damage, bool IsTorn)
 {
+    public static SharedContent Missing(string path) =>
+        new(Enumerable.Empty<SharedEntry>().ToLookup(static entry => entry.Shard), $"{path} is missing", IsTorn: false);
+
     /// <summary>Blocks.</summary>
     public static SharedContent Read(IFileLayer files, string path)
     {
@@ -26,6 +29,7 @@ internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, bool IsW
 
         var entries = new List<SharedEntry>();
         var isWhole = SharedFormat.Read(bytes, entries, out var isTorn);
-        return new SharedContent(entries.ToLookup(static entry => entry.Shard), isWhole && isReadable, isTorn);
+        var damage = isWhole && isReadable ? null : $"{path} is damaged";
+        return new SharedContent(entries.ToLookup(static entry => entry.Shard), damage, isTorn);
     }
 }

@@ -12,17 +12,17 @@ internal sealed class SharedReplay
 {
     private readonly ILookup<ulong, SharedEntry> _bySegment;
 
-    private SharedReplay(List<SharedContent>? contents, int shard, ulong ticket)
+    private SharedReplay(List<SharedContent> contents, int shard, ulong ticket)
     {
-        IsWhole = contents?.TrueForAll(static content => content.IsWhole) == true;
-        _bySegment = (contents ?? []).SelectMany(content => content.Entries[shard]).Where(entry => entry.Ticket == ticket)
+        Damage = contents.Find(static content => content.Damage is not null)?.Damage;
+        _bySegment = contents.SelectMany(content => content.Entries[shard]).Where(entry => entry.Ticket == ticket)
             .ToLookup(static entry => entry.SegmentId);
     }
 
     public static SharedReplay None { get; } = new([], 0, 0);
 
-    /// <summary>False if the shared WAL is damaged or missing, so that acknowledged records may be in neither place.</summary>
-    public bool IsWhole { get; }
+    /// <summary>Names a file that is damaged or missing, so that acknowledged records may be in neither place; or null.</summary>
+    public string? Damage { get; }
 
     /// <summary>Blocks.</summary>
     /// <param name="wal">Null in a tool, which reads the files beside the folder.</param>

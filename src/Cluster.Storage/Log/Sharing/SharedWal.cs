@@ -13,16 +13,21 @@ internal sealed class SharedWal : IDisposable
 {
     public const string FolderName = "shared-wal";
 
-    private const string Suffix = ".wal";
+    public const string Suffix = ".wal";
 
-    private readonly Lock _gate = new();
+    /// <summary>It is empty and never deleted, so a folder without it has lost files.</summary>
+    public const string MarkerName = "marker" + Suffix;
+
+    private readonly Lock _gate = new(), _creating = new();
     private readonly Dictionary<IStorageLane, SharedSync> _lanes = [];
     private readonly Dictionary<string, KeptFile> _kept = [];
     private readonly StorageEnvironment _environment;
     private readonly string _folder;
 
-    /// <summary>The shards that have not opened since the folder was found missing.</summary>
-    private readonly HashSet<int> _withoutFolder = [];
+    /// <summary>The shards that have not opened since the marker was found missing.</summary>
+    private readonly HashSet<int> _withoutMarker = [];
+
+    private bool _hasMadeMarker;
 
     /// <summary>Blocks.</summary>
     /// <param name="folderOf">The folder of a shard.</param>
@@ -32,14 +37,10 @@ internal sealed class SharedWal : IDisposable
         _folder = Path.Combine(dataFolder, FolderName);
         // The folder of a replica that still counts may have been moved away, and may come back.
         var shards = state.Shards.Where(shard => state.Find(shard)?.Incarnation > 0 || environment.Files.FolderExists(folderOf(shard)));
-        if (List(environment.Files, dataFolder) is not { } paths)
-        {
-            _withoutFolder.UnionWith(shards);
-            return;
-        }
-
         int[] waiting = [.. shards];
-        foreach (var path in paths)
+        if (!HasMarker(environment.Files, _folder))
+            _withoutMarker.UnionWith(waiting);
+        foreach (var path in List(environment.Files, _folder))
             _kept.Add(path, new KeptFile([.. waiting]));
     }
 
@@ -55,22 +56,25 @@ internal sealed class SharedWal : IDisposable
     /// <summary>With 1, a log that is alone in its round uses the files too. That saves no sync, but serves tests.</summary>
     public int LogsMin { get; init; } = 2;
 
-    /// <summary>Reads the files as a tool must, while no node runs. Null if their folder is missing. Blocks.</summary>
-    public static List<SharedContent>? ReadAll(IFileLayer files, string dataFolder) =>
-        List(files, dataFolder)?.ConvertAll(path => SharedContent.Read(files, path));
-
-    /// <summary>The files that may have entries of a shard that is not open. Null if their folder was missing. Blocks.</summary>
-    public List<SharedContent>? Read(int shard)
+    /// <summary>Reads the files as a tool must, while no node runs. Blocks.</summary>
+    public static List<SharedContent> ReadAll(IFileLayer files, string dataFolder)
     {
+        var folder = Path.Combine(dataFolder, FolderName);
+        return [.. List(files, folder).Select(path => SharedContent.Read(files, path)), .. HasMarker(files, folder) ? [] : Loss(folder)];
+    }
+
+    /// <summary>The files that may have entries of a shard that is not open. Blocks.</summary>
+    public List<SharedContent> Read(int shard)
+    {
+        SharedContent[] loss;
         KeyValuePair<string, KeptFile>[] needed;
         lock (_gate)
         {
-            if (_withoutFolder.Contains(shard))
-                return null;
+            loss = _withoutMarker.Contains(shard) ? Loss(_folder) : [];
             needed = [.. _kept.Where(kept => kept.Value.Shards.Contains(shard))];
         }
 
-        return [.. needed.Select(kept => kept.Value.Read(_environment, kept.Key))];
+        return [.. needed.Select(kept => kept.Value.Read(_environment, kept.Key)), .. loss];
     }
 
     /// <summary>The shard has opened, or its folder is deleted for good. Its entries are void. Blocks.</summary>
@@ -79,7 +83,7 @@ internal sealed class SharedWal : IDisposable
         List<string> unused = [];
         lock (_gate)
         {
-            _withoutFolder.Remove(shard);
+            _withoutMarker.Remove(shard);
             foreach (var (path, kept) in _kept)
             {
                 kept.Shards.Remove(shard);
@@ -106,7 +110,18 @@ internal sealed class SharedWal : IDisposable
 
     internal SharedFile NewFile()
     {
-        DurableFolder.Ensure(_environment.Files, _folder);
+        // The new file's folder sync makes the marker's name durable too.
+        lock (_creating)
+        {
+            DurableFolder.Ensure(_environment.Files, _folder);
+            if (!_hasMadeMarker)
+            {
+                using var marker = _environment.Files.Open(Path.Combine(_folder, MarkerName), FileOpening.Replace);
+                marker.Sync();
+                _hasMadeMarker = true;
+            }
+        }
+
         return new SharedFile(_environment, Path.Combine(_folder, FormattableString.Invariant($"{_environment.RandomId():x16}{Suffix}")));
     }
 
@@ -145,12 +160,16 @@ internal sealed class SharedWal : IDisposable
         }
     }
 
-    private static List<string>? List(IFileLayer files, string dataFolder)
+    private static bool HasMarker(IFileLayer files, string folder) =>
+        files.FolderExists(folder) && files.FileExists(Path.Combine(folder, MarkerName));
+
+    private static SharedContent[] Loss(string folder) => [SharedContent.Missing(Path.Combine(folder, MarkerName))];
+
+    private static List<string> List(IFileLayer files, string folder)
     {
-        var folder = Path.Combine(dataFolder, FolderName);
         if (!files.FolderExists(folder))
-            return null;
-        var names = files.ListFiles(folder).Where(static name => name.EndsWith(Suffix, StringComparison.Ordinal));
+            return [];
+        var names = files.ListFiles(folder).Where(static name => name.EndsWith(Suffix, StringComparison.Ordinal) && name != MarkerName);
         return [.. names.Order(StringComparer.Ordinal).Select(name => Path.Combine(folder, name))];
     }
 
@@ -167,8 +186,8 @@ internal sealed class SharedWal : IDisposable
         {
             lock (_reading)
             {
-                if (_content is null && (_content = SharedContent.Read(environment.Files, path)) is not { IsWhole: true, IsTorn: false })
-                    environment.Events.SharedWalIncomplete(path, isDamaged: !_content.IsWhole);
+                if (_content is null && (_content = SharedContent.Read(environment.Files, path)) is not { Damage: null, IsTorn: false })
+                    environment.Events.SharedWalIncomplete(path, isDamaged: _content.Damage is not null);
                 return _content;
             }
         }

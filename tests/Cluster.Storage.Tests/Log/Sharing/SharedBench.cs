@@ -38,7 +38,10 @@ internal sealed class SharedBench
     public Shard[] Shards { get; }
 
     public string[] WalFiles =>
-        Files.FolderExists(WalFolder) ? [.. Files.ListFiles(WalFolder).Order().Select(static name => $"{WalFolder}/{name}")] : [];
+    [
+        .. (Files.FolderExists(WalFolder) ? Files.ListFiles(WalFolder) : []).Except([SharedWal.MarkerName]).Order()
+            .Select(static name => $"{WalFolder}/{name}"),
+    ];
 
     public static string FolderOf(int shard) => $"{LogBench.Root}/shard-{shard}";
 

@@ -208,11 +208,26 @@ public sealed class SharedWalTests
         AssertWhole(bench.Open());
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public void A_missing_shared_wal_puts_a_log_in_doubt_only_after_a_power_loss(bool powerLoss)
+    [Fact]
+    public void A_dump_tells_an_intact_shared_file_from_a_damaged_one()
+    {
+        var bench = new SharedBench(2).Open().Write(rounds: 3);
+        var (path, text) = (Assert.Single(bench.WalFiles), new StringWriter());
+
+        Assert.True(StorageDump.Write(bench.Files, path, text, records: false));
+        Assert.EndsWith("end: 6 entries of the shared WAL", text.ToString().TrimEnd());
+        bench.Files.FlipBit(path, 100 * 8);
+        Assert.False(StorageDump.Write(bench.Files, path, text, records: false));
+        Assert.EndsWith("4 entries are intact", text.ToString().TrimEnd());
+    }
+
+    [Theory, InlineData(true, false), InlineData(true, true), InlineData(false, false)]
+    public void A_missing_or_emptied_shared_wal_puts_a_log_in_doubt_only_after_a_power_loss(bool powerLoss, bool keepsFolder)
     {
         var bench = new SharedBench(2).Open().Write(rounds: 3);
         bench.Files.DeleteFolder(SharedBench.WalFolder);
+        if (keepsFolder)
+            bench.Files.CreateFolder(SharedBench.WalFolder);
         bench.Files.SyncFolder(LogBench.Root);
 
         bench = bench.Restart(1, powerLoss).Open();
@@ -236,14 +251,14 @@ public sealed class SharedWalTests
     public void A_verification_reports_a_shared_wal_that_is_damaged_or_missing(bool isMissing)
     {
         var bench = AfterPowerLoss(new SharedBench(2).Open().Write(rounds: 5));
-        Assert.False(Verify().IsSharedWalDamaged);
+        Assert.Null(Verify().SharedWalDamage);
 
         if (isMissing)
             bench.Files.DeleteFolder(SharedBench.WalFolder);
         else
             bench.Files.FlipBit(bench.WalFiles[0], 100 * 8);
 
-        Assert.True(Verify().IsSharedWalDamaged);
+        Assert.StartsWith(SharedBench.WalFolder, Verify().SharedWalDamage);
 
         LogVerification Verify() => LogVerifier.VerifyPluginLog(bench.Files, SharedBench.FolderOf(0), null, default);
     }

@@ -34,8 +34,10 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
     {
         if (!_hits.Exists(IsThere))
             return false;
-        // A repair whose sync has failed is only in the page cache.
-        if (node.HasFolder(shard) && (Fails(node.Disk.Files.Fork()) || Fails(node.Disk.Files.AfterPowerLoss(new Random(0)))))
+        // The shared WAL would hide damage that a running replica still meets. A repair whose sync has failed is only in the page cache.
+        var cached = node.Disk.Files.Fork();
+        cached.DeleteFolder($"{SimulatedDisk.Folder}/{SharedWal.FolderName}");
+        if (node.HasFolder(shard) && (Fails(cached) || Fails(node.Disk.Files.AfterPowerLoss(new Random(0)))))
             return true;
         _hits.RemoveAll(IsThere);
         return false;

@@ -53,6 +53,23 @@ public sealed class SuspicionTests
         Assert.False(follower.Last<VoteReply>().Granted);
     }
 
+    [Theory, InlineData(1, false), InlineData(2, true)]
+    public void A_second_closing_releases_a_voter_only_if_the_leader_had_restarted(long process, bool isReleased)
+    {
+        TestReplica follower = Following(1);
+        follower.Do(core => core.LinkedWith(Leader, 1));
+        follower.Do(core => core.LinkBroken(Leader, follower.Now));
+        follower.Now += 2 * Timeout;
+        follower.Do(core => core.LinkedWith(Leader, process));
+        follower.Do(core => core.Receive(Leader, new PullAnswer { Term = new Term(3), HasNoLease = true }, follower.Now));
+        follower.Do(core => core.Receive(Leader, TestMessages.Notice(3), follower.Now));
+
+        follower.Do(core => core.LinkBroken(Leader, follower.Now));
+        follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));
+
+        Assert.Equal(isReleased, follower.Last<VoteReply>().Granted);
+    }
+
     [Fact]
     public void Under_a_lease_a_closed_connection_releases_no_voter_from_its_promise()
     {

@@ -8,10 +8,11 @@ namespace Cluster.Actors.Shards.Core;
 /// </summary>
 internal sealed class LeaderSuspicion(ReplicaSettings settings)
 {
-    /// <summary>A connection that closes again within this many election timeouts is flapping, and says nothing about its peer.</summary>
+    /// <summary>A connection that closes again within this many election timeouts is flapping, unless its peer has restarted.</summary>
     private const int FlapTimeouts = 10;
 
     private readonly Dictionary<Guid, (long First, long Last)> _closings = [];
+    private readonly Dictionary<Guid, long> _processes = [];
     private Term _termWithoutLease;
 
     /// <summary>When the voter was released, µs. Null again once it hears a leader.</summary>
@@ -20,6 +21,13 @@ internal sealed class LeaderSuspicion(ReplicaSettings settings)
     public void LeaderHasNoLease(Term term) => _termWithoutLease = term;
 
     public void LeaderHeard() => Since = null;
+
+    /// <summary>Another process than before proves that the earlier closings were true hints.</summary>
+    public void Linked(Guid peer, long process)
+    {
+        if (!_processes.TryGetValue(peer, out long earlier) || earlier != process) _closings.Remove(peer);
+        _processes[peer] = process;
+    }
 
     /// <summary>Returns true if that releases the voter.</summary>
     public bool Closed(Guid peer, bool isLeader, Term term, long now)

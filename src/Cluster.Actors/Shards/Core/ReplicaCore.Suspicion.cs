@@ -13,6 +13,8 @@ public sealed partial class ReplicaCore
     /// </summary>
     private Term _yieldedIn;
 
+    internal void LinkedWith(Guid peer, long process) => _suspicion.Linked(peer, process);
+
     /// <summary>The peer or the network has closed the connection. For a parked replica, report the last contact first.</summary>
     public void LinkBroken(Guid peer, long now)
     {

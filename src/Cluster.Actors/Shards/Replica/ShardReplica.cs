@@ -362,6 +362,7 @@ internal sealed class ShardReplica
         switch (message)
         {
             case PeerUp up:
+                Core.LinkedWith(up.Node, up.ProcessId);
                 Core.LinkRestored(up.Node, now);
                 _parts.Registry.ResendStatus();
                 if (_parts.Resync.LinkRestored(up.Node, now)) _parts.Status.Broadcast(now);

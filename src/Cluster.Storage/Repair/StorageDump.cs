@@ -17,11 +17,21 @@ public static class StorageDump
         var name = Path.GetFileName(path);
         if (name == ShardManifestFile.FileName)
             return WriteManifest(files, path, output);
+        if (name == SharedMarker.FileName)
+            return WriteMarker(new SharedMarker(files, Path.GetDirectoryName(Path.GetFullPath(path))!), output);
         if (name.EndsWith(SharedWal.Suffix, StringComparison.Ordinal))
             return WriteShared(SharedContent.Read(files, path), output);
         return DataFileInfo.IsName(name)
             ? WriteDataFile(files, path, output, records, cancellation)
             : SegmentDump.Write(files, path, output, records, cancellation);
+    }
+
+    private static bool WriteMarker(SharedMarker marker, TextWriter output)
+    {
+        foreach (var path in marker.Found)
+            output.WriteLine($"file: {Path.GetFileName(path)}");
+        output.WriteLine(marker.Damage is null ? "end: the files of the shared WAL" : $"damage: {marker.Damage}");
+        return marker.Damage is null;
     }
 
     private static bool WriteShared(SharedContent content, TextWriter output)

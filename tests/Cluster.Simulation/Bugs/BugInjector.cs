@@ -37,8 +37,9 @@ internal sealed class BugInjector(SimulationOptions options)
         const string Folder = $"{SimulatedDisk.Folder}/{SharedWal.FolderName}";
         if (_bug != SeamBug.SharedWalDeletedEarly || !node.Disk.Files.FolderExists(Folder))
             return;
-        foreach (string name in node.Disk.Files.ListFiles(Folder).Except([SharedWal.MarkerName]))
+        foreach (string name in node.Disk.Files.ListFiles(Folder))
             node.Disk.Files.Delete($"{Folder}/{name}");
+        node.Disk.Files.Open($"{Folder}/{SharedMarker.FileName}", Storage.Files.FileOpening.Create).Dispose();
     }
 
     public ReplicaStart Starting(SimulatedReplica replica, ReplicaStart start)

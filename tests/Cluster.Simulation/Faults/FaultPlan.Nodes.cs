@@ -10,7 +10,7 @@ internal sealed partial class FaultPlan
     private static readonly string[] SharedSteps =
     [
         "shared.created", "shared.reused", "shared.begun", "shared.written", "shared.synced", "shared.finished", "shared.ticket-saved",
-        "shared.paying", "shared.paid", "shared.replayed",
+        "shared.paying", "shared.paid", "shared.replayed", "shared.naming", "shared.unnamed",
     ];
 
     public void Crash(SimulatedNode node)

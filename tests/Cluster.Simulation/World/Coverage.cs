@@ -46,7 +46,7 @@ internal sealed class Coverage
 
     // Power losses at the steps of the shared WAL.
     public long PowerAtCreated, PowerAtReused, PowerAtBegun, PowerAtWritten, PowerAtSynced, PowerAtFinished, PowerAtTicket;
-    public long PowerAtPaying, PowerAtPaid, PowerAtReplayed;
+    public long PowerAtPaying, PowerAtPaid, PowerAtReplayed, PowerAtNaming, PowerAtUnnamed;
 
     // Leadership and membership.
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
@@ -153,6 +153,8 @@ internal sealed class Coverage
         "shared.paying" => PowerAtPaying++,
         "shared.paid" => PowerAtPaid++,
         "shared.replayed" => PowerAtReplayed++,
+        "shared.naming" => PowerAtNaming++,
+        "shared.unnamed" => PowerAtUnnamed++,
         _ => throw new ArgumentOutOfRangeException(nameof(step), step, null),
     };
 

@@ -8,8 +8,8 @@ namespace Cluster.Storage.Log;
 /// <param name="IsTorn">Its last round is incomplete, and is left out.</param>
 internal sealed record SharedContent(ILookup<int, SharedEntry> Entries, string? Damage, bool IsTorn)
 {
-    public static SharedContent Missing(string path) =>
-        new(Enumerable.Empty<SharedEntry>().ToLookup(static entry => entry.Shard), $"{path} is missing", IsTorn: false);
+    public static SharedContent Lost(string damage) =>
+        new(Enumerable.Empty<SharedEntry>().ToLookup(static entry => entry.Shard), damage, IsTorn: false);
 
     /// <summary>Blocks.</summary>
     public static SharedContent Read(IFileLayer files, string path)

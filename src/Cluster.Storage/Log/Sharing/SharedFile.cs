@@ -3,7 +3,7 @@ using Cluster.Storage.Files;
 namespace Cluster.Storage.Log;
 
 /// <summary>A file of the shared WAL while a lane fills it. It is used again and again, so that its syncs allocate no blocks.</summary>
-internal sealed class SharedFile(StorageEnvironment environment, string path) : IDisposable
+internal sealed class SharedFile(StorageEnvironment environment, string path, SharedMarker marker) : IDisposable
 {
     /// <summary>More than any file has. It bounds what a reader allocates.</summary>
     public const int BytesMax = 16 << 20;
@@ -32,7 +32,12 @@ internal sealed class SharedFile(StorageEnvironment environment, string path) : 
         environment.CrashPoints.Reached(isNew ? "shared.created" : "shared.reused");
         _file.Sync();
         if (isNew)
+        {
             environment.Files.SyncFolder(System.IO.Path.GetDirectoryName(path)!);
+            environment.CrashPoints.Reached("shared.naming");
+            marker.Set(environment, path, isNamed: true);
+        }
+
         End = header.Length;
         _length = Math.Max(_length, End);
         environment.CrashPoints.Reached("shared.begun");

@@ -15,19 +15,15 @@ internal sealed class SharedWal : IDisposable
 
     public const string Suffix = ".wal";
 
-    /// <summary>It is empty and never deleted, so a folder without it has lost files.</summary>
-    public const string MarkerName = "marker" + Suffix;
-
     private readonly Lock _gate = new(), _creating = new();
     private readonly Dictionary<IStorageLane, SharedSync> _lanes = [];
     private readonly Dictionary<string, KeptFile> _kept = [];
     private readonly StorageEnvironment _environment;
     private readonly string _folder;
+    private readonly SharedMarker _marker;
 
-    /// <summary>The shards that have not opened since the marker was found missing.</summary>
+    /// <summary>The shards that have not opened since the marker was found missing or damaged.</summary>
     private readonly HashSet<int> _withoutMarker = [];
-
-    private bool _hasMadeMarker;
 
     /// <summary>Blocks.</summary>
     /// <param name="folderOf">The folder of a shard.</param>
@@ -38,9 +34,10 @@ internal sealed class SharedWal : IDisposable
         // The folder of a replica that still counts may have been moved away, and may come back.
         var shards = state.Shards.Where(shard => state.Find(shard)?.Incarnation > 0 || environment.Files.FolderExists(folderOf(shard)));
         int[] waiting = [.. shards];
-        if (!HasMarker(environment.Files, _folder))
+        _marker = new SharedMarker(environment.Files, _folder);
+        if (_marker.Damage is not null)
             _withoutMarker.UnionWith(waiting);
-        foreach (var path in List(environment.Files, _folder))
+        foreach (var path in _marker.Found)
             _kept.Add(path, new KeptFile([.. waiting]));
     }
 
@@ -59,8 +56,8 @@ internal sealed class SharedWal : IDisposable
     /// <summary>Reads the files as a tool must, while no node runs. Blocks.</summary>
     public static List<SharedContent> ReadAll(IFileLayer files, string dataFolder)
     {
-        var folder = Path.Combine(dataFolder, FolderName);
-        return [.. List(files, folder).Select(path => SharedContent.Read(files, path)), .. HasMarker(files, folder) ? [] : Loss(folder)];
+        var marker = new SharedMarker(files, Path.Combine(dataFolder, FolderName));
+        return [.. marker.Found.Select(path => ContentOf(files, path)), .. LossOf(marker)];
     }
 
     /// <summary>The files that may have entries of a shard that is not open. Blocks.</summary>
@@ -70,7 +67,7 @@ internal sealed class SharedWal : IDisposable
         KeyValuePair<string, KeptFile>[] needed;
         lock (_gate)
         {
-            loss = _withoutMarker.Contains(shard) ? Loss(_folder) : [];
+            loss = _withoutMarker.Contains(shard) ? LossOf(_marker) : [];
             needed = [.. _kept.Where(kept => kept.Value.Shards.Contains(shard))];
         }
 
@@ -110,19 +107,10 @@ internal sealed class SharedWal : IDisposable
 
     internal SharedFile NewFile()
     {
-        // The new file's folder sync makes the marker's name durable too.
         lock (_creating)
-        {
             DurableFolder.Ensure(_environment.Files, _folder);
-            if (!_hasMadeMarker)
-            {
-                using var marker = _environment.Files.Open(Path.Combine(_folder, MarkerName), FileOpening.Replace);
-                marker.Sync();
-                _hasMadeMarker = true;
-            }
-        }
-
-        return new SharedFile(_environment, Path.Combine(_folder, FormattableString.Invariant($"{_environment.RandomId():x16}{Suffix}")));
+        var name = FormattableString.Invariant($"{_environment.RandomId():x16}{Suffix}");
+        return new SharedFile(_environment, Path.Combine(_folder, name), _marker);
     }
 
     /// <summary>Keeps a lane's file until the shard has opened again. The lane adds no entries to it.</summary>
@@ -151,6 +139,8 @@ internal sealed class SharedWal : IDisposable
     {
         try
         {
+            _marker.Set(_environment, path, isNamed: false);
+            _environment.CrashPoints.Reached("shared.unnamed");
             _environment.Files.Delete(path);
         }
         catch (StorageFailedException error)
@@ -160,18 +150,10 @@ internal sealed class SharedWal : IDisposable
         }
     }
 
-    private static bool HasMarker(IFileLayer files, string folder) =>
-        files.FolderExists(folder) && files.FileExists(Path.Combine(folder, MarkerName));
+    private static SharedContent[] LossOf(SharedMarker marker) => marker.Damage is { } damage ? [SharedContent.Lost(damage)] : [];
 
-    private static SharedContent[] Loss(string folder) => [SharedContent.Missing(Path.Combine(folder, MarkerName))];
-
-    private static List<string> List(IFileLayer files, string folder)
-    {
-        if (!files.FolderExists(folder))
-            return [];
-        var names = files.ListFiles(folder).Where(static name => name.EndsWith(Suffix, StringComparison.Ordinal) && name != MarkerName);
-        return [.. names.Order(StringComparer.Ordinal).Select(name => Path.Combine(folder, name))];
-    }
+    private static SharedContent ContentOf(IFileLayer files, string path) =>
+        files.FileExists(path) ? SharedContent.Read(files, path) : SharedContent.Lost($"{path} is missing");
 
     private sealed class KeptFile(HashSet<int> shards)
     {
@@ -186,7 +168,7 @@ internal sealed class SharedWal : IDisposable
         {
             lock (_reading)
             {
-                if (_content is null && (_content = SharedContent.Read(environment.Files, path)) is not { Damage: null, IsTorn: false })
+                if (_content is null && (_content = ContentOf(environment.Files, path)) is not { Damage: null, IsTorn: false })
                     environment.Events.SharedWalIncomplete(path, isDamaged: _content.Damage is not null);
                 return _content;
             }

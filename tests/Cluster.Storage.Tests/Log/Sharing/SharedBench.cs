@@ -39,7 +39,8 @@ internal sealed class SharedBench
 
     public string[] WalFiles =>
     [
-        .. (Files.FolderExists(WalFolder) ? Files.ListFiles(WalFolder) : []).Except([SharedWal.MarkerName]).Order()
+        .. (Files.FolderExists(WalFolder) ? Files.ListFiles(WalFolder) : [])
+            .Where(static name => !name.StartsWith(SharedMarker.FileName, StringComparison.Ordinal)).Order()
             .Select(static name => $"{WalFolder}/{name}"),
     ];
 

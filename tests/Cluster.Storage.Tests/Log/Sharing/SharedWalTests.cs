@@ -85,7 +85,7 @@ public sealed class SharedWalTests
             AssertWhole(bench.Open());
         }
 
-        Assert.Equal(10, steps.Count);
+        Assert.Equal(12, steps.Count);
     }
 
     [Fact, Trait("Guarantee", "G7")]
@@ -233,6 +233,38 @@ public sealed class SharedWalTests
         bench = bench.Restart(1, powerLoss).Open();
 
         Assert.All(bench.Shards, shard => Assert.Equal(powerLoss, shard.Log!.Recovery.MayHaveLostAcknowledged));
+    }
+
+    [Fact, Trait("Guarantee", "G6")]
+    public void The_loss_of_any_one_shared_file_is_noticed_by_a_verification_and_by_every_opening()
+    {
+        var image = AfterPowerLoss(new SharedBench(2, fileBytes: 1024).Open().Write(rounds: 8));
+        Assert.True(image.WalFiles.Length > 1);
+        foreach (var path in image.WalFiles.Append($"{SharedBench.WalFolder}/{SharedMarker.FileName}"))
+        {
+            var damaged = Copy(image);
+            damaged.Files.Delete(path);
+            var bench = Copy(damaged);
+
+            var found = LogVerifier.VerifyPluginLog(bench.Files, SharedBench.FolderOf(0), null, default);
+            Assert.Equal($"{path} is missing", found.SharedWalDamage);
+            Assert.All(bench.Shards, static shard =>
+                Assert.True(Record.Exception(shard.Open) is WalCorruptException || shard.Log!.Recovery.MayHaveLostAcknowledged));
+        }
+    }
+
+    [Fact]
+    public void A_marker_of_version_1_names_its_files_and_a_flipped_bit_in_it_is_damage()
+    {
+        var (files, path) = (new LogBench(1).Files, $"{SharedBench.WalFolder}/{SharedMarker.FileName}");
+        files.CreateFolder(SharedBench.WalFolder);
+        using (var file = files.Open(path, FileOpening.Create))
+            file.Write(0, File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", "shared-marker-v1", SharedMarker.FileName)));
+
+        var found = new SharedMarker(files, SharedBench.WalFolder).Found;
+        Assert.Equal(["574fcfeb0b0a3e58.wal", "7992559d4796893b.wal"], found.Select(Path.GetFileName));
+        files.FlipBit(path, 30 * 8);
+        Assert.Equal($"{path} is damaged", new SharedMarker(files, SharedBench.WalFolder).Damage);
     }
 
     [Fact]

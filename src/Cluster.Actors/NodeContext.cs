@@ -70,6 +70,7 @@ public sealed class NodeContext
         get => _topology;
         internal set
         {
+            if (value is not null) _shards?.Adopt(value.Content.Map);
             _topology = value;
             Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }
@@ -124,6 +125,13 @@ public abstract class NodeShards : IDisposable
     public virtual ShardStore? StoreOf(int shard) => null;
 
     public abstract void Dispose();
+
+    internal void Adopt(ShardMap map)
+    {
+        if (map == Directory.Map) return;
+        Directory.Adopt(map);
+        Router.Adopt(map);
+    }
 }
 
 /// <summary>Timeouts and limits for membership changes.</summary>

@@ -111,6 +111,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     {
         var content = message.Content;
         var shards = message.Shards;
+        shards.Adopt((_node.Topology?.Content ?? content).Map);
         _node.Shards = shards;
         _node.ShowClocks(content);
         _peers.Broker = shards.Router.Broker;
@@ -123,7 +124,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
                     NodeName = _node.Contact.Self.Name,
                     ProcessId = _node.Contact.ProcessId,
                     HeartbeatInterval = _node.Membership.LinkHeartbeat,
-                    ShardCount = content.ShardCount,
+                    ShardCount = content.FirstShardCount,
                     Secrets = _node.Secrets,
                     Levels = _node.Contact.Levels,
                     RequiredLevel = () => _node.Topology?.Content.RequiredLevel ?? content.RequiredLevel,

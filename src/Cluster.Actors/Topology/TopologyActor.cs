@@ -174,6 +174,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _reportedAt = long.MinValue / 2;
         bool isRaised = content.Level > _content.Level;
         _content = content;
+        _node.Members.SetCount(content.ShardCount);
         _node.ShowClocks(content);
         _contact.Tell(new TopologyChanged(content));
         PublishPeers();

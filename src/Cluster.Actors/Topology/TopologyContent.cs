@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
 
@@ -10,8 +12,8 @@ namespace Cluster.Actors.Topology;
 /// of the shards and is not included.
 /// Invariants:
 /// I1 Node ids and names are unique.
-/// I2 The placements and the meta voters contain only known nodes. No placement is empty.
-/// I3 The cluster id and shard count never change. Only an unsafe recovery changes the recovery generation.
+/// I2 The placements and the meta voters contain only known nodes. Only a shard that is gone has an empty placement.
+/// I3 The cluster id never changes, and only a move adds shards. Only an unsafe recovery changes the recovery generation.
 /// I4 Levels never fall, and the required level is never below the level in use (docs/design/membership.md#feature-levels).
 /// </summary>
 /// <param name="ClusterId">Never empty.</param>
@@ -58,7 +60,23 @@ public sealed partial record TopologyContent(
     /// <summary>Adds users and settings, which need the same level.</summary>
     private const byte SharedConfigFormat = 6;
 
+    /// <summary>Adds the map of the shards, which needs the same level.</summary>
+    private const byte LayoutFormat = 7;
+
+    private static readonly ConcurrentDictionary<int, ShardMap> InitialMaps = [];
+
+    /// <summary>How many numbers shards have had. After a move, not all of those serve.</summary>
     public int ShardCount => Placements.Length;
+
+    internal ShardLayout? Layout { get; init; }
+
+    internal ShardMap Map => Layout?.Map ?? InitialMaps.GetOrAdd(ShardCount, ShardMap.Initial);
+
+    /// <summary>The shards of the first topology. Links compare it.</summary>
+    internal int FirstShardCount => Layout?.Map.Shards.Count(static shard => shard.BornIn == 0) ?? ShardCount;
+
+    /// <summary>The meta shard and the data shards that have replicas.</summary>
+    internal IEnumerable<int> RunningShards => Map.Running.Prepend(ShardId.Meta);
 
     public ClusterLineage Lineage => new(ClusterId, RecoveryGeneration, Recovery);
 
@@ -73,8 +91,8 @@ public sealed partial record TopologyContent(
             && (Epoch > other.Epoch || (Epoch == other.Epoch && RequiredLevel > other.RequiredLevel));
 
     /// <summary>
-    /// Creates a cluster's first topology, spreading replicas and preferred leaders evenly over the nodes in id order. The shard count is
-    /// permanent. All nodes must support <paramref name="level"/>.
+    /// Creates a cluster's first topology, spreading replicas and preferred leaders evenly over the nodes in id order.
+    /// All nodes must support <paramref name="level"/>.
     /// </summary>
     public static TopologyContent Initial(
         Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = FeatureLevels.First)
@@ -124,6 +142,7 @@ public sealed partial record TopologyContent(
             : RecoveredFormat;
         if (SlotDefaults is not null || Life?.Marks.Any(mark => mark.Presence != NodePresence.Up) == true) format = PresenceFormat;
         if (SharedConfig is not null) format = SharedConfigFormat;
+        if (Layout is not null) format = LayoutFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -147,15 +166,17 @@ public sealed partial record TopologyContent(
         if (format < PresenceFormat) return;
         to.Bool(SlotDefaults is not null);
         SlotDefaults?.Write(to);
+        if (format >= LayoutFormat) to.Bool(SharedConfig is not null);
         if (SharedConfig is not null) to.Text(SharedConfig.Json);
+        Layout?.Write(to);
     }
 
     internal static TopologyContent Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is 0 or > SharedConfigFormat)
+        if (version is 0 or > LayoutFormat)
             throw new WireFormatException(
-                $"expected topology format {FirstFormat} to {SharedConfigFormat}, got {version}") { IsOfNewerBuild = version != 0 };
+                $"expected topology format {FirstFormat} to {LayoutFormat}, got {version}") { IsOfNewerBuild = version != 0 };
         var clusterId = from.Guid();
         long epoch = from.I64();
         int replicas = from.I32();
@@ -180,6 +201,10 @@ public sealed partial record TopologyContent(
 
         if (hasLife) content = content with { Life = MembershipHistory.Read(ref from, withPresence: version >= PresenceFormat) };
         if (version >= PresenceFormat && from.Bool()) content = content with { SlotDefaults = SlotDefaults.Read(ref from) };
-        return version == SharedConfigFormat ? content with { SharedConfig = new SharedConfig(from.Text()) } : content;
+        if (version == SharedConfigFormat || (version >= LayoutFormat && from.Bool()))
+            content = content with { SharedConfig = new SharedConfig(from.Text()) };
+        if (version < LayoutFormat) return content;
+        content = content with { Layout = ShardLayout.Read(ref from) };
+        return content.Map.Shards.Length == content.ShardCount ? content : throw new WireFormatException("a map for other shards");
     }
 }

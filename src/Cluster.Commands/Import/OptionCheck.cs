@@ -41,6 +41,7 @@ internal sealed class OptionCheck
         public Random Random { get; } = new(0);
         public int Shards => 1;
         public int Shard => 0;
+        public KeyRange Range => KeyRange.All;
         public int Database { get; set; }
 
         public long ToTimeOfDay(long clusterTime) => clusterTime;

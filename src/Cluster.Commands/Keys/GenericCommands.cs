@@ -25,7 +25,7 @@ internal static class GenericCommands
     {
         if (!TryDatabase(ref call, 1, out int database)) return;
         var keys = call.Keys.Staged;
-        if (!Databases.IsIn(database, keys.Shard))
+        if (!keys.Range.Has(database))
         {
             call.Fail($"CROSSSLOT database {database} is in another shard than the script's keys");
             return;
@@ -112,7 +112,7 @@ internal static class GenericCommands
     {
         var keys = call.Keys.Staged;
         if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
-        return Databases.ShardOf(database, call[index], keys.Shards) == keys.Shard
+        return keys.Range.Owns(database, call[index])
             || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or cluster.shards = 1"u8);
     }
 
@@ -142,6 +142,6 @@ internal static class GenericCommands
             call.Reply.Ok();
         }
 
-        bool IsWhole(long database) => Databases.OnlyShardOf((int)database, keys.Shards) == keys.Shard;
+        bool IsWhole(long database) => keys.Range.HasWhole((int)database);
     }
 }

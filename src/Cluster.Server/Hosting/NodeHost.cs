@@ -322,7 +322,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             if (_testRestore is not null) Monitored(_testRestore);
         }
 
-        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.ShardCount, _clocks, _time)
+        var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
             HasSuccessor = () => !_stopping,

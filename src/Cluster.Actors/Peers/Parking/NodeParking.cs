@@ -6,16 +6,13 @@ namespace Cluster.Actors.Peers.Parking;
 /// <summary>This node's parked shards: one <see cref="NodePair"/> for each node that it has linked to. Thread-safe.</summary>
 internal sealed class NodeParking(TimeProvider time) : IShardParking
 {
-    /// <summary>As many shards as a cluster may have.</summary>
-    private const int ShardsMax = 1024;
-
     private readonly ConcurrentDictionary<Guid, NodePair> _pairs = new();
     private readonly MonotonicClock _clock = new(time);
 
     /// <summary>
     /// Whether a pair may be vouching for a shard, indexed by shard + 1. It only lets <see cref="Disturb"/> skip the locks.
     /// </summary>
-    private readonly bool[] _parked = new bool[1 + ShardsMax];
+    private readonly bool[] _parked = new bool[1 + ShardMap.NumbersMax];
 
     public long Now => _clock.Now;
 

@@ -9,7 +9,7 @@ public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
     private const int ArgumentBytesMax = 2048;
 
     /// <summary>Two for each shard, because a SET would end a run of data commands.</summary>
-    private readonly WriteCombiner?[] _combiners = new WriteCombiner?[2 * router.Shards];
+    private readonly WriteCombiner?[] _combiners = new WriteCombiner?[2 * ShardMap.NumbersMax];
 
     public CombinerCounters Counters { get; } = new();
 

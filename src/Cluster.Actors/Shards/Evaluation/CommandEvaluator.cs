@@ -59,8 +59,8 @@ internal sealed partial class CommandEvaluator
 
     public long BurstBytes { get; init; }
 
-    /// <summary>The shards of the cluster. A script may use only the keys of its own.</summary>
-    public int Shards { get => _staged.Shards; init => _staged.Shards = value; }
+    /// <summary>Knows the keys of this shard. A script may use no others.</summary>
+    public ShardRouter? Router { get => _staged.Router; init => _staged.Router = value; }
 
     /// <inheritdoc cref="ShardSettings.ActorStepsMax"/>
     public long StepsMax { get => _staged.StepsMax; init => _staged.StepsMax = value; }

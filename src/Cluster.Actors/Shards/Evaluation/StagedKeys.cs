@@ -71,7 +71,12 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     public int Shard { get; private set; }
 
-    public int Shards { get; set; } = 1;
+    /// <summary>Null outside a cluster.</summary>
+    public ShardRouter? Router { get; set; }
+
+    public int Shards => Router?.Map.Serving.Length ?? 1;
+
+    public KeyRange Range => Router is null || Shard == ShardId.Meta ? KeyRange.All : Router.Map[Shard].Keys;
 
     public int Database
     {
@@ -226,7 +231,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         return new CommandInterruptedException();
     }
 
-    public bool Owns(ReadOnlySpan<byte> key) => !Command.IsReserved(key) && Databases.ShardOf(_database, key, Shards) == Shard;
+    public bool Owns(ReadOnlySpan<byte> key) => !Command.IsReserved(key) && Range.Owns(_database, key);
 
     public StoredKey Find(ReadOnlySpan<byte> key)
     {

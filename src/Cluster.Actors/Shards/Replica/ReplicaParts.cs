@@ -21,7 +21,7 @@ internal sealed class ReplicaParts
             Events = Events,
             MayWrite = Throttle.MayWrite,
             BurstBytes = services.Settings.BacklogBytesMin,
-            Shards = services.Router.Shards,
+            Router = services.Router,
             StepsMax = services.Settings.ActorStepsMax,
             AllowsPages = services.AllowsPages,
             AllowsEndBuffers = services.AllowsEndBuffers,

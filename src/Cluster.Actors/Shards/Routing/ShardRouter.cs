@@ -8,18 +8,26 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 public sealed class ShardRouter
 {
-    private readonly ShardQueue[] _queues;
+    private readonly Lock _gate = new();
     private readonly ShardQueue _administration;
+    private readonly ShardSettings _settings;
+    private readonly TimeProvider _time;
+    private volatile ShardQueue[] _queues = [];
+    private volatile ShardMap _map = null!;
 
     public ShardRouter(int shards, ShardSettings settings, TimeProvider time)
     {
+        (_settings, _time) = (settings, time);
         ReplyMemory = new ReplyMemory(time);
-        _queues = new ShardQueue[shards];
         _administration = new ShardQueue(ShardId.Meta, batchesMax: 256, bytesMax: 1 << 20, time);
-        for (int i = 0; i < shards; i++) _queues[i] = new ShardQueue(i, settings.QueueBatchesMax, settings.QueueBytesMax, time);
+        Adopt(ShardMap.Initial(shards));
         Combiners = new WriteCombiners(this, time);
     }
 
+    /// <summary>Raised after <see cref="Map"/> has changed, on any thread. A handler must not block.</summary>
+    internal event Action? MapChanged;
+
+    /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _queues.Length;
 
     public WriteCombiners Combiners { get; }
@@ -27,9 +35,26 @@ public sealed class ShardRouter
     /// <summary>Carries what clients and shards publish.</summary>
     public Broker Broker { get; } = new();
 
+    /// <summary>Where commands go. It changes at a move's seal, which the node may learn of before the topology has it.</summary>
+    internal ShardMap Map => _map;
+
     /// <summary>One for all shards: their replies share the node's memory and links.</summary>
     internal ReplyMemory ReplyMemory { get; }
 
     /// <summary><see cref="ShardId.Meta"/>: administrative commands, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _administration : _queues[shard];
+
+    /// <summary>Takes that map, unless the present one is of a later stage.</summary>
+    internal void Adopt(ShardMap map)
+    {
+        lock (_gate)
+        {
+            if (map == _map || map.Stage < _map?.Stage) return;
+            var added = Enumerable.Range(_queues.Length, map.Shards.Length - _queues.Length);
+            _queues = [.. _queues, .. added.Select(shard => new ShardQueue(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time))];
+            _map = map;
+        }
+
+        MapChanged?.Invoke();
+    }
 }

@@ -94,6 +94,9 @@ public sealed class ShardCell(int shard)
     /// <summary>Why the last roll call could not give the shard a leader, and what to do. It counts while there is none.</summary>
     public string? Obstacle { get; internal set; }
 
+    /// <summary>The LSN of its seal, once this node has led the shard and seen that committed. Otherwise 0.</summary>
+    internal long SealedAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Of the local replica's files.</summary>
     internal DamageList Damage { get; set; } = new();
 
@@ -199,26 +202,41 @@ public sealed class ShardCell(int shard)
 /// <summary>All shards as this node sees them: for routing hints, topology and metrics.</summary>
 public sealed class ShardDirectory
 {
-    private readonly ShardCell[] _cells;
+    private volatile ShardCell[] _cells = [];
+    private volatile ShardMap _map = null!;
 
     public ShardDirectory(int shards)
     {
         Shares = new ShardShares(this);
-        _cells = new ShardCell[shards + 1];
-        for (int i = 0; i < _cells.Length; i++) _cells[i] = new ShardCell(i - 1);
+        Adopt(ShardMap.Initial(shards));
     }
 
     /// <summary>This node has begun to lead a shard, and its cell shows that. Raised on the shard's actor.</summary>
     internal event Action? LeadershipBegan;
 
-    /// <summary>The number of data shards, without the meta shard.</summary>
-    public int Shards => _cells.Length - 1;
+    /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
+    public int Shards => _map.Shards.Length;
+
+    /// <summary>That of the node's newest topology. Commands are routed by <see cref="ShardRouter.Map"/>, which may be ahead.</summary>
+    internal ShardMap Map => _map;
+
+    internal IEnumerable<ShardCell> Serving => _map.Serving.Select(shard => this[shard]);
+
+    /// <inheritdoc cref="ShardMap.Running"/>
+    internal IEnumerable<ShardCell> Running => _map.Running.Select(shard => this[shard]);
 
     public LongScripts Scripts { get; } = new();
 
     internal ShardShares Shares { get; }
 
     public ShardCell this[int shard] => _cells[shard + 1];
+
+    /// <summary>One caller at a time, and before <see cref="ShardRouter.Adopt"/>.</summary>
+    internal void Adopt(ShardMap map)
+    {
+        _cells = [.. _cells, .. Enumerable.Range(_cells.Length, map.Shards.Length + 1 - _cells.Length).Select(static at => new ShardCell(at - 1))];
+        _map = map;
+    }
 
     internal void NoteLeadership() => LeadershipBegan?.Invoke();
 }

@@ -42,6 +42,12 @@ public enum AdminOperation : byte
 
     /// <summary>Changes the users and settings. The node is the sender.</summary>
     SharedConfig = 11,
+
+    /// <summary>The children of the move with that number are open.</summary>
+    MoveFinished = 12,
+
+    /// <summary>The parents of the move with that number serve again.</summary>
+    MoveCancelled = 13,
 }
 
 /// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>

@@ -34,10 +34,7 @@ public sealed class ShardMembersMap
 
     internal void SetCount(int dataShards)
     {
-        if (_shards.Length == dataShards + 1) return;
-        var shards = new ShardMembers[dataShards + 1];
-        Array.Fill(shards, ShardMembers.Unknown);
-        _shards = shards;
+        if (_shards.Length <= dataShards) _shards = [.. _shards, .. Enumerable.Repeat(ShardMembers.Unknown, dataShards + 1 - _shards.Length)];
     }
 
     /// <summary>Monotonic µs; null: never.</summary>

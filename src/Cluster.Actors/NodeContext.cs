@@ -97,6 +97,8 @@ public sealed class NodeContext
 
     internal void ShardStarted(int shard, IActorRef actor) => _shardActors[shard] = actor;
 
+    internal void ShardEnded(int shard) => _shardActors.TryRemove(shard, out _);
+
     /// <summary>The current ActorSystem's slot manager; null before it starts.</summary>
     public IActorRef? SlotManager { get; internal set; }
 
@@ -125,6 +127,9 @@ public abstract class NodeShards : IDisposable
     public virtual ShardStore? StoreOf(int shard) => null;
 
     public abstract void Dispose();
+
+    /// <summary>Closes and deletes this node's replica of a shard that is gone, if it has one. Its actor has ended.</summary>
+    internal virtual Task DeleteAsync(int shard) => Task.CompletedTask;
 
     internal void Adopt(ShardMap map)
     {

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Remote;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Moves;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
@@ -40,6 +41,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     private IActorRef _contact = ActorRefs.Nobody;
     private IActorRef? _topology;
     private readonly Dictionary<int, IActorRef> _shards = [];
+    private readonly HashSet<int> _gone = [];
+    private ShardMap? _followed;
     private readonly List<IActorRef> _leaveAskers = [];
     private LeadershipTransferQueue? _transfers;
     private bool _opening;
@@ -63,6 +66,9 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         {
             case TopologyKnown known: OnTopologyKnown(known); break;
             case ShardsOpened opened: OnShardsOpened(opened); break;
+            case TopologySnapshot snapshot: OnTopology(snapshot); break;
+            case ShardEnded ended: Delete(ended.Shard); break;
+            case NotDeleted failed: _log.Error(failed.Cause, "shard {Shard} is gone, but its folder could not be deleted", failed.Shard); break;
             case Status.Failure failure: OnOpenFailed(failure); break;
             case TransferAllLeaderships: OnTransferAllLeaderships(); break;
             case ReadyToLeave: _transfers?.Ended(); StartNextTransfers(); break;
@@ -133,11 +139,56 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
                 _node.Clocks),
             PeerGate.Name);
         _node.MetaShard = StartShard(ShardId.Meta, content, shards);
-        for (int shard = 0; shard < content.ShardCount; shard++) StartShard(shard, content, shards);
+        FollowMap(_node.Topology?.Content ?? content);
+        Context.System.EventStream.Subscribe(Self, typeof(TopologySnapshot));
+        Context.ActorOf(MoveActor.Props(_node, shards), MoveActor.Name);
         StartSlotManager(content, shards);
         _topology = Context.ActorOf(TopologyActor.Props(_node, content, _peers, gate, _contact), TopologyActor.Name);
         if (shards.Archive is { } archive) Context.ActorOf(ArchiveSchedulerActor.Props(_node, shards, archive), ArchiveSchedulerActor.Name);
         _node.Host.Started(content);
+    }
+
+    /// <summary>A new actor has missed the topology, and the reports on its leader.</summary>
+    private void OnTopology(TopologySnapshot snapshot)
+    {
+        foreach (int shard in FollowMap(snapshot.Content))
+        {
+            _shards[shard].Tell(snapshot);
+            if (_node.Members[shard] is { Leader: { } leader } members) _shards[shard].Tell(new ShardLedElsewhere(leader, members.Term));
+        }
+    }
+
+    /// <summary>Starts the actors of new shards, which it returns, and ends those of shards that are gone.</summary>
+    private List<int> FollowMap(TopologyContent content)
+    {
+        List<int> started = [];
+        for (int shard = 0; content.Map != _followed && shard < content.ShardCount; shard++)
+        {
+            if (_gone.Contains(shard) || (content.Map.Runs(shard) && _shards.ContainsKey(shard))) continue;
+            if (content.Map.Runs(shard))
+            {
+                StartShard(shard, content, _node.Shards!);
+                started.Add(shard);
+                continue;
+            }
+
+            _gone.Add(shard);
+            _peers.Unregister(shard);
+            _node.ShardEnded(shard);
+            if (_shards.Remove(shard, out var actor)) Context.Stop(Context.WatchWith(actor, new ShardEnded(shard)));
+            else Delete(shard);
+        }
+
+        _followed = content.Map;
+        return started;
+    }
+
+    private void Delete(int shard)
+    {
+        var self = Self;
+        _node.Shards!.DeleteAsync(shard).ContinueWith(
+            failed => self.Tell(new NotDeleted(shard, failed.Exception!.GetBaseException())), CancellationToken.None,
+            TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
     }
 
     private void StartSlotManager(TopologyContent first, NodeShards shards)
@@ -176,7 +227,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         if (_transfers is not { } queue) return;
         while (queue.TryStart(out int shard))
         {
-            _shards[shard].Tell(TransferBeforeLeaving.Instance, Self);
+            if (_shards.TryGetValue(shard, out var actor)) actor.Tell(TransferBeforeLeaving.Instance, Self);
+            else Self.Tell(TransfersOverdue.Instance);
             Timers.StartSingleTimer("transfers", TransfersOverdue.Instance, LeadershipTransferQueue.Patience);
         }
 
@@ -197,6 +249,10 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     {
         public static readonly TransfersOverdue Instance = new();
     }
+
+    private sealed record ShardEnded(int Shard);
+
+    private sealed record NotDeleted(int Shard, Exception Cause);
 
     private sealed record ShardsOpened(TopologyContent Content, NodeShards Shards);
 }

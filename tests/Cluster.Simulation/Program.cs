@@ -14,7 +14,8 @@ const string Usage = """
     The first seed that finds each planted bug:
       --planted SEEDS [--bug NAME] [--report FILE]
     Run options:
-      [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--bug NAME]
+      [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
+      [--bug NAME]
 
     Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.
     """;
@@ -49,6 +50,7 @@ SimulationOptions OptionsOf(ulong seed)
     {
         FaultMicros = Number("--seconds", options.FaultMicros / 1_000_000) * 1_000_000,
         Scenario = arguments.TryGetValue("--scenario", out string? name) ? Enum.Parse<Scenario>(name, ignoreCase: true) : options.Scenario,
+        Moves = arguments.TryGetValue("--moves", out string? moves) ? moves == "yes" : options.Moves,
         Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : options.Recovers,
     };
 }

@@ -41,7 +41,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Fact]
     public void A_list_that_is_moved_and_flushed_before_either_commits_causes_no_eviction() =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 500529, SharesSyncs = false }).Evictions > 0);
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 500529, SharesSyncs = false, Moves = false }).Evictions > 0);
 
     [Fact]
     public void The_same_seed_gives_the_same_trace()
@@ -142,7 +142,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     /// <summary>Other elections or syncs would give these seeds other histories, without the case that each stands for.</summary>
     private static Coverage Replay(ulong seed) =>
-        SimulatedWorld.Run(new SimulationOptions { Seed = seed, ElectsEarly = false, SharesSyncs = false });
+        SimulatedWorld.Run(new SimulationOptions { Seed = seed, ElectsEarly = false, SharesSyncs = false, Moves = false });
 
     private static ulong FingerprintOf(SimulationOptions options)
     {

@@ -40,6 +40,8 @@ public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPe
     /// <summary>Delivers the shard's incoming messages to this actor as <see cref="ShardInbound"/>.</summary>
     public void Register(int shard, IActorRef actor) => _shards[shard] = actor;
 
+    internal void Unregister(int shard) => _shards.TryRemove(shard, out _);
+
     internal IActorRef? ShardActor(int shard) => _shards.GetValueOrDefault(shard);
 
     internal void Open(Guid node, LinkPort port) => _links[node] = port;

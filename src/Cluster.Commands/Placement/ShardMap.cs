@@ -99,6 +99,16 @@ internal sealed class ShardMap
 
     public int ShardOf(int database, int slot) => _wholeIn[database] is >= 0 and var shard ? shard : _bySlot[slot];
 
+    /// <summary>The shard that had the key first, of those that have passed it on to each other and still run.</summary>
+    public int OldestShardOf(int database, int slot)
+    {
+        int oldest = ShardOf(database, slot);
+        while (Running.Length > Serving.Length + Children.Length
+            && ParentsOf(oldest).FirstOrDefault(parent => Shards[parent].Keys.Owns(database, slot), -1) is var earlier && Runs(earlier))
+            oldest = earlier;
+        return oldest;
+    }
+
     /// <summary>False also for a number that it does not have.</summary>
     public bool Is(int shard, ShardLife life) => (uint)shard < (uint)Shards.Length && Shards[shard].Life == life;
 

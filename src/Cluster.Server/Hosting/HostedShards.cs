@@ -11,6 +11,7 @@ using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Storage;
+using Cluster.Storage.Snapshots;
 using VoterConfiguration = Cluster.Actors.Shards.Core.Configuration;
 
 namespace Cluster.Node.Hosting;
@@ -37,6 +38,7 @@ internal sealed class HostedShards : NodeShards
     private readonly BlockingWorkers _workers;
     private readonly NodeTransfers _transfers;
     private readonly ConcurrentDictionary<int, LocalShard> _local = [];
+    private readonly ConcurrentDictionary<int, Task> _deletions = [];
 
     /// <summary>
     /// Shards whose replica was removed from this node. Their incarnation is negative, so the missing folder is not data loss.
@@ -131,10 +133,34 @@ internal sealed class HostedShards : NodeShards
     {
         Archive?.FinishAsync().GetAwaiter().GetResult();
         Task.WaitAll([.. _local.Values.Select(shard => shard.CloseAsync())]);
+        Task.WhenAll(_deletions.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult(); // Failures are logged.
         Archive?.DisposeAsync().AsTask().GetAwaiter().GetResult();
         _ticker.Dispose();
         _workers.Dispose();
         _transfers.Dispose();
+    }
+
+    /// <summary>The state says first that the replica has left, so that a missing folder is never taken for a loss.</summary>
+    internal override Task DeleteAsync(int shard)
+    {
+        var (state, environment) = (_storage.State, _storage.Environment);
+        _local.TryRemove(shard, out var local);
+        return _deletions[shard] = _deletions.GetValueOrDefault(shard) ?? Task.Run(async () =>
+        {
+            if (local is not null) await local.CloseAsync().ConfigureAwait(false);
+            if (state.Find(shard) is { Incarnation: > 0 } replica)
+            {
+                var saved = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
+                state.Save(shard, replica with { Incarnation = -replica.Incarnation }, saved.SetResult);
+                if (await saved.Task.ConfigureAwait(false) is { } failure) throw failure;
+            }
+
+            await WorkerPool.Shared.RunAsync(() =>
+            {
+                if (environment.Files.FolderExists(FolderOf(shard))) SnapshotInstall.Delete(environment, FolderOf(shard));
+                _storage.SharedWal.Release(shard);
+            }).ConfigureAwait(false);
+        });
     }
 
     private string FolderOf(int shard) => Path.Combine(_storage.Folder, ShardFolders.NameOf(shard));
@@ -158,7 +184,7 @@ internal sealed class HostedShards : NodeShards
             StartsVacant = _storage.State.Find(shard) is null ? !voters.Contains(_storage.State.NodeId) : _vacated.Contains(shard),
             IsPlacedElsewhere = topology.Nodes.Any(node => node.Id != _storage.State.NodeId),
             SegmentBytes = _settings.SegmentBytes,
-            BufferBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 32 / Directory.Shards, 256 << 10, 8 << 20),
+            BufferBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 32 / topology.Map.Running.Length, 256 << 10, 8 << 20),
             Fsync = _settings.Fsync,
             Merge = _settings.Merge,
             WalKeepBytes = _settings.WalKeepBytes,

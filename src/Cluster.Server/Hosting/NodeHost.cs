@@ -247,7 +247,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _memory!.LogPlan();
         _log.LogInformation(
             "in cluster {Cluster}: nodes {Nodes}, shards {Shards}, topology {Epoch}", topology.ClusterId, topology.Nodes.Length,
-            topology.ShardCount, topology.Epoch);
+            topology.Map.Serving.Length, topology.Epoch);
         if (Interlocked.Exchange(ref _started, 1) == 1) return; // only the ActorSystem was replaced
         LogThreads(((HostedShards)_node!.Shards!).Threads);
         _sharedConfig!.Attach(_node!, topology);
@@ -310,9 +310,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private HostedShards OpenShards(TopologyContent topology)
     {
         _storage!.BelongTo(topology.ClusterId);
-        if (_settings.NamesShards && _settings.Shards != topology.ShardCount)
+        if (_settings.NamesShards && _settings.Shards != topology.FirstShardCount && _settings.Shards != topology.Map.Serving.Length)
             _log.LogWarning("cluster.shards = {Wanted} has no effect: this cluster was formed with {Shards}. "
-                + "Another count needs new data folders", _settings.Shards, topology.ShardCount);
+                + "`cluster reshard` changes the count", _settings.Shards, topology.FirstShardCount);
         if (_settings.Archive is { } archive)
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
@@ -327,6 +327,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
             HasSuccessor = () => !_stopping,
         };
+        shards.Adopt(topology.Map);
         _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;
@@ -401,7 +402,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         long since = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(LeaderPoll);
         var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
-        var queues = Enumerable.Range(ShardId.Meta, shards.Directory.Shards + 1).Select(shards.Router.QueueOf);
+        var queues = shards.Directory.Map.Serving.Prepend(ShardId.Meta).Select(shards.Router.QueueOf);
         bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
@@ -421,7 +422,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
         while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
         {
-            _health.NotReadyBecause = $"opening {opening} of {shards.Directory.Shards} shards";
+            _health.NotReadyBecause = $"opening {opening} of {shards.Directory.Map.Running.Length} shards";
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         }
 
@@ -442,11 +443,5 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         await _output.FlushAsync().ConfigureAwait(false);
     }
 
-    private static int LeaderlessShards(ShardDirectory directory)
-    {
-        int count = 0;
-        for (int shard = 0; shard < directory.Shards; shard++)
-            if (directory[shard].Leadership.Leader is null) count++;
-        return count;
-    }
+    private static int LeaderlessShards(ShardDirectory directory) => directory.Serving.Count(static cell => cell.Leadership.Leader is null);
 }

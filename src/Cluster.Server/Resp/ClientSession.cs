@@ -111,10 +111,22 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>Shards that it has written to, for CLUSTER BOOKMARK; null: none.</summary>
     public System.Collections.BitArray? Written { get; private set; }
 
-    public void Writes(int shard, int shards)
+    /// <summary>Those that still run, in order.</summary>
+    public IEnumerable<int> WrittenOf(ShardMap map) => map.Running.Where(shard => shard < Written?.Length && Written[shard]);
+
+    public void Writes(int shard)
     {
-        Written ??= new System.Collections.BitArray(shards);
+        Written ??= new System.Collections.BitArray(shard + 1);
+        if (shard >= Written.Length) Written.Length = shard + 1;
         Written[shard] = true;
+    }
+
+    /// <summary>Its writes to a retired shard are in that one's children now, or were rerouted there.</summary>
+    public void FollowWrites(ShardMap map)
+    {
+        for (int shard = 0; shard < Written?.Length; shard++)
+            if (Written[shard] && map[shard].Life >= ShardLife.Retired)
+                foreach (int child in map.ChildrenOf(shard)) Writes(child);
     }
 
     /// <summary>Per shard, the leader's term at the first write since the last WAIT that a failover could lose.</summary>

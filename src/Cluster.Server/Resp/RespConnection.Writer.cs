@@ -1,4 +1,5 @@
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 

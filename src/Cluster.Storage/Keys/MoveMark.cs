@@ -33,12 +33,13 @@ internal enum MovePhase : byte
 /// </summary>
 /// <param name="Move">The move's number in the topology.</param>
 /// <param name="Attempt">Rises with each new start of that move's copy. It fences the earlier ones.</param>
-/// <param name="Sequence">For Filling, how many parts of the copy it has. For Sealed and Ready, the LSN of that record. Open keeps it.</param>
-internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt = 0, long Sequence = 0)
+/// <param name="Sequence">For Filling, how many parts of the copy it has. Otherwise the mark's LSN, but a child's Open keeps that of Ready.</param>
+/// <param name="Horizon">Sessions that were born up to then may have written to a parent of this shard.</param>
+internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt = 0, long Sequence = 0, long Horizon = 0)
 {
     public const int BytesMax = FieldBytes + (int)MovePhase.Open;
 
-    private const int FieldBytes = 20;
+    private const int FieldBytes = 28;
 
     private static readonly byte[] KeyBytes = [.. SystemKeys.Prefix, .. "move"u8];
 
@@ -48,7 +49,8 @@ internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt
 
     public static MoveMark Read(ReadOnlySpan<byte> value) => new(
         (MovePhase)(value.Length - FieldBytes), BinaryPrimitives.ReadInt32LittleEndian(value),
-        BinaryPrimitives.ReadInt64LittleEndian(value[4..]), BinaryPrimitives.ReadInt64LittleEndian(value[12..]));
+        BinaryPrimitives.ReadInt64LittleEndian(value[4..]), BinaryPrimitives.ReadInt64LittleEndian(value[12..]),
+        BinaryPrimitives.ReadInt64LittleEndian(value[20..]));
 
     public byte[] ToValue()
     {
@@ -56,6 +58,7 @@ internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt
         BinaryPrimitives.WriteInt32LittleEndian(value, Move);
         BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(4), Attempt);
         BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(12), Sequence);
+        BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(20), Horizon);
         return value;
     }
 }

@@ -37,6 +37,7 @@ internal static class BugHunt
             Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
         options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
         options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
+        options = options with { Moves = MoveBugs.Includes(options.SeamBug) };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {
@@ -44,6 +45,8 @@ internal static class BugHunt
             (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
+            (_, SeamBug.ReadAfterSeal) => options with { Reads = ReadMode.Lease },
+            (_, SeamBug.OwnersCollide) => options with { Shards = 2 },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
             (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },
             (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },

@@ -18,6 +18,7 @@ internal sealed class BugInjector(SimulationOptions options)
 {
     private readonly SeamBug _bug = options.SeamBug;
     private readonly DatabaseBugs _databases = new(options.SeamBug);
+    private readonly MoveBugs _moves = new(options.SeamBug);
     private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
     private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
 
@@ -31,6 +32,8 @@ internal sealed class BugInjector(SimulationOptions options)
         if (_bug == SeamBug.LargeWriteOvertaken && isLarge)
             client.Lane = client;
     }
+
+    public void Completing(ClientBatch client, NodeProcess process) => _moves.Completing(client, process);
 
     public void Starting(SimulatedNode node)
     {
@@ -60,6 +63,7 @@ internal sealed class BugInjector(SimulationOptions options)
     public object Receiving(SimulatedReplica replica, object message)
     {
         _databases.Receiving(replica, message);
+        _moves.Receiving(replica, message);
         switch (_bug, message)
         {
             case (_, ShardInbound inbound):
@@ -113,6 +117,7 @@ internal sealed class BugInjector(SimulationOptions options)
     public void AfterMessage(SimulatedReplica replica)
     {
         _databases.AfterMessage(replica);
+        _moves.AfterMessage(replica);
         if (replica.Core is not { } core)
             return;
         var store = replica.Local.Store;

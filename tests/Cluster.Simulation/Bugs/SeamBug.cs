@@ -115,4 +115,40 @@ internal enum SeamBug : byte
 
     /// <summary>Shared WAL: a start deletes its files before the shards have opened.</summary>
     SharedWalDeletedEarly,
+
+    /// <summary>Moves: a sealed shard sends a retry away without looking for its records.</summary>
+    SealBeforeSession,
+
+    /// <summary>Moves: a write with an unknown outcome is rerouted.</summary>
+    UnknownWriteRerouted,
+
+    /// <summary>Moves: a connection resubmits deferred commands while earlier ones are in flight.</summary>
+    RerouteOvertakes,
+
+    /// <summary>K2: a paused shard goes on serving until its seal is committed.</summary>
+    PauseIgnored,
+
+    /// <summary>K2: connections still read the keys of a sealed shard themselves.</summary>
+    ReadAfterSeal,
+
+    /// <summary>Moves: a child takes the part of a deposed driver.</summary>
+    DeposedDriverAccepted,
+
+    /// <summary>Moves: the replay drops garbage markers.</summary>
+    MarkersDropped,
+
+    /// <summary>K4: a child sweeps expired keys during the copy.</summary>
+    ChildExpiresEarly,
+
+    /// <summary>Moves: the pages of two parents keep their owners.</summary>
+    OwnersCollide,
+
+    /// <summary>Moves: a child opens as soon as it is ready.</summary>
+    ChildOpensEarly,
+
+    /// <summary>Moves: a child takes a parent's watch for its own.</summary>
+    WatchOfParentPasses,
+
+    /// <summary>Moves: a child takes a named write of a session that its parent knew.</summary>
+    SessionOfParentAccepted,
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Simulation.World;
+using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Simulation.Checks;
@@ -11,6 +12,7 @@ namespace Cluster.Simulation.Checks;
 internal sealed class FieldChecker(SimulatedWorld world)
 {
     private readonly Dictionary<(PageOwner, uint), SeenPage> _pages = [];
+    private readonly Dictionary<int, SeenChange> _copied = [];
     private readonly Dictionary<int, List<(long At, long Field)>> _visible = [];
 
     /// <param name="isInherited">The histories have the record's expiries already.</param>
@@ -18,7 +20,12 @@ internal sealed class FieldChecker(SimulatedWorld world)
     {
         foreach (var page in record.Pages)
             _pages[(page.Owner, page.Number)] = page;
-        foreach (var change in record.Changes)
+        // A copy is whole only at its end.
+        if (record.Kind == RecordKind.FlushKeys)
+            _copied.Clear();
+        foreach (var change in record.Mark is null ? [] : record.Changes)
+            _copied[change.Key] = change;
+        foreach (var change in record.Mark is not { } mark ? record.Changes : mark.Phase == MovePhase.Ready ? [.. _copied.Values] : [])
         {
             var visible = KeyTags.HasFieldExpiry(change.Tag) ? Check(record, change) : [];
             if (_visible.Remove(change.Key, out var before) && !isInherited)

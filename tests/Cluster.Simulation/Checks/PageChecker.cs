@@ -1,4 +1,5 @@
 using Cluster.Simulation.World;
+using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Simulation.Checks;
@@ -13,9 +14,18 @@ internal sealed class PageChecker(SimulatedWorld world)
 
     public void Committed(SeenRecord record)
     {
-        if (record.Pages.Count == 0 && _heads.Count == 0)
+        if (record.Kind == RecordKind.FlushKeys)
+        {
+            _heads.Clear();
+            _pageCounts.Clear();
+            _pages.Clear();
+            _marked.Clear();
+        }
+
+        if (record.Pages.Count == 0 && _heads.Count == 0 && record.Mark is null)
             return;
-        var touched = new HashSet<PageOwner>();
+        // A copy is whole only at its end.
+        HashSet<PageOwner> touched = record.Mark?.Phase == MovePhase.Ready ? [.. _pageCounts.Keys, .. _heads.Values.Select(head => head.Owner)] : [];
         foreach (var change in record.Changes.Concat(record.Numbered.Select(static key => key.Change)))
         {
             if (_heads.Remove(change.Key, out var old))
@@ -38,7 +48,7 @@ internal sealed class PageChecker(SimulatedWorld world)
             Apply(page);
         }
 
-        foreach (var owner in touched)
+        foreach (var owner in record.Mark?.Phase == MovePhase.Filling ? [] : touched)
         {
             int holders = _heads.Values.Count(head => head.Owner == owner) + (_marked.Contains(owner) ? 1 : 0);
             int pages = _pageCounts.GetValueOrDefault(owner);

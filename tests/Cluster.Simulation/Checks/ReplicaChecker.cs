@@ -158,7 +158,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         long arrivedAt = node.Clock.ToVirtualTime(batch.Progress.SubmittedAt);
         for (int i = 0; i < batch.Count; i++)
         {
-            if (batch.ReplyTo(i).Kind == ReplyKind.Error)
+            if (batch.ReplyTo(i).Kind is ReplyKind.Error or ReplyKind.Deferred)
                 continue;
             if (batch[i].IsWrite)
                 written = Lsn.Max(written, Lsn.Max(new Lsn(batch[i].AppendedLsn), batch.NewestRecord));
@@ -341,15 +341,15 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount];
         _seenPages.Clear();
         _seenNumbered.Clear();
-        for (var record = Log[through]; record.Lsn > after; record = record.Previous)
+        for (var record = Log[through]; record.Lsn > after && record.Kind != RecordKind.FlushKeys; record = record.Previous)
         {
-            foreach (var (owner, number, value, expiresAt) in record.Pages)
+            foreach (var (owner, number, value, expiresAt) in LastFirst(record.Pages))
             {
                 if (_seenPages.Add((owner, number)) && !Shows(new PageKey(owner, number).Span, value, expiresAt, 0, committed))
                     Fail($"page {number} of collection {owner} does not have the value of record {record.Lsn}");
             }
 
-            foreach (var (space, name, _, change) in record.Numbered)
+            foreach (var (space, name, _, change) in LastFirst(record.Numbered))
             {
                 if (!_seenNumbered.Add(change.Key))
                     continue;
@@ -358,7 +358,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
                     Fail($"key {name} of space {space} does not have the value of record {record.Lsn}");
             }
 
-            foreach (var (key, value, expiresAt, tag) in record.Changes)
+            foreach (var (key, value, expiresAt, tag) in LastFirst(record.Changes))
             {
                 if (isSeen[key])
                     continue;
@@ -371,6 +371,9 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
 
         return count;
     }
+
+    /// <summary>A part of a copy may change a key several times.</summary>
+    private static List<T> LastFirst<T>(List<T> changes) => changes.Count < 2 ? changes : [.. Enumerable.Reverse(changes)];
 
     private bool Shows(ReadOnlySpan<byte> key, byte[]? expected, long expiresAt, byte tag, bool committed)
     {

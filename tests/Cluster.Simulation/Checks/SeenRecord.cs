@@ -40,11 +40,15 @@ internal sealed class SeenRecord
             (Stamp, SessionOpening) = (new SessionStamp(record.Stamp.Id, record.Stamp.Sequence), record.Stamp.Opening);
         if (Kind != RecordKind.Keys)
             Payload = record.Payload.ToArray();
-        var rest = Kind == RecordKind.Keys ? record.Payload : default;
+        else
+            Operations = record.Payload.ToArray();
+        var rest = Operations.AsSpan();
         for (; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
-            if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry)
+            if (operation.Key.SequenceEqual(MoveMark.Key))
+                Mark = MoveMark.Read(operation.Value);
+            else if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry)
                 Entries.Add(entry);
             else if (SpaceKeys.HasHeader(operation.Key))
                 Numbered.Add(SeenNumberedKey.Of(operation, value));
@@ -54,7 +58,8 @@ internal sealed class SeenRecord
                 Changes.Add(new SeenChange(BitConverter.ToInt32(operation.Key), value, operation.ExpiresAt, operation.Tag));
         }
 
-        Spaces = Entries.Aggregate(previous.Spaces, static (spaces, entry) => spaces.SetItem(entry.Database, entry.Space));
+        Spaces = Entries.Aggregate(Kind == RecordKind.FlushKeys ? [.. Enumerable.Range(0, 16)] : previous.Spaces,
+            static (spaces, entry) => spaces.SetItem(entry.Database, entry.Space));
         ExpiryOffset = Kind == RecordKind.Clock
             ? ClockRecord.Of(new ControlRecord(Kind, Lsn, Term, Timestamp, Payload)).ExpiryOffset
             : previous.ExpiryOffset;
@@ -98,6 +103,12 @@ internal sealed class SeenRecord
     /// <summary>The only change. The simulated clients change several keys in one record only if those are collections.</summary>
     public SeenChange? Change => Changes is [var only] ? only : null;
 
+    /// <summary>The other changes of its record are a part of a move's copy.</summary>
+    public MoveMark? Mark { get; }
+
+    /// <summary>The payload of a record that changes keys.</summary>
+    public byte[] Operations { get; } = [];
+
     public List<SeenNumberedKey> Numbered { get; } = [];
 
     public List<DatabaseEntry> Entries { get; } = [];
@@ -112,4 +123,7 @@ internal sealed class SeenRecord
 
     /// <summary>A bit for each node on which the record has been durable at some time.</summary>
     public int EverDurableOn { get; set; }
+
+    /// <summary>Also within a part of a copy.</summary>
+    public SeenChange? ChangeOf(int key) => Changes.FindLast(change => change.Key == key);
 }

@@ -27,7 +27,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
     private readonly EvictionChecker _evictions = new(world);
     private readonly PageChecker _pages = new(world);
     private readonly FieldChecker _fields = new(world);
-    private readonly WriteChecker _writes = new(world);
+    private readonly WriteChecker _writes = new(world, shard.Id < world.DataShards ? 0 : (shard.Id + 1L) << WatchToken.TagShift);
 
     public RecordPath Committed { get; } = new(shard.Records.Root);
 
@@ -93,11 +93,13 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         Sessions.Committed(record);
         record.IsEviction = _evictions.Check(record);
         _evictions.Apply(record);
+        world.Moves?.Checker.Committed(shard, record);
         _writes.Committed(record);
         Rests.Committed(record);
         _fields.Committed(record);
         _pages.Committed(record);
-        world.Databases.Committed(shard, record);
+        if (shard.Index < world.DataShards)
+            world.Databases.Committed(shard, record);
         shard.Slots.Committed(replica, record);
         if (record.Kind == RecordKind.Topology)
             replica.Node.Placement!.Committed(record.Payload);
@@ -122,9 +124,9 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
     {
         for (var record = Committed.Last; !record.Lsn.IsNone; record = record.Previous)
         {
-            if (record.Change?.Key != key)
+            if (record.ChangeOf(key) is not { } change)
                 continue;
-            if (record.Change.Value is not null)
+            if (change.Value is not null)
                 return;
             if (record.CommittedAt < arrivedAt)
                 break;

@@ -5,19 +5,6 @@ using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Clients;
 
-/// <summary>A client connection to one process.</summary>
-internal sealed class Connection(SimulatedWorld world, NodeProcess process)
-{
-    public long Id { get; } = world.NextId();
-
-    public NodeProcess Process => process;
-
-    public ConnectionSession Session { get; } = new() { Random = world.Clients.SessionRandom };
-
-    /// <summary>Replies reach the client in this order.</summary>
-    public Queue<ClientBatch> Pipeline { get; } = new();
-}
-
 /// <summary>Submits one batch to the product's router, as a connection does, and checks that it is completed exactly once.</summary>
 /// <param name="done">Receives the batch with its replies, or null if the process died first.</param>
 internal sealed class ClientBatch(SimulatedWorld world, Connection connection, int shard, CommandBatch batch, Action<CommandBatch?> done)
@@ -29,10 +16,13 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     private int _forwards;
     private bool _isCombined;
     private bool _isSubmitting;
+    private bool _isOrdered;
 
     public bool IsComplete { get; private set; }
 
     public CommandBatch Batch => batch;
+
+    public int Shard => shard;
 
     public Action<CommandBatch?> Done { get; set; } = done;
 
@@ -51,7 +41,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
     public override void Run()
     {
-        if (!connection.Process.MayRun(this) || (_isCombined = Combiner?.TryAdd(batch) == true))
+        if (!connection.Process.MayRun(this) || TryDefer() || (_isCombined = Combiner?.TryAdd(batch) == true))
             return;
         var queue = connection.Process.Router.QueueOf(shard);
         _isSubmitting = true;
@@ -78,14 +68,15 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
 
         bool isDirect = _isSubmitting && !batch.ReadOnly && !batch.IsRefused(0);
         world.Coverage.DirectReads += isDirect ? 1 : 0;
-        if (isDirect || (batch.Progress.Order > 0 && replica.Current is not ShardInbound { Message: ForwardReply }))
+        bool isRerouted = batch.IsExplicit && world.Moves?.Checker.IsSealed(shard) == true;
+        if (isDirect || (batch.Progress.Order > 0 && !isRerouted && replica.Current is not ShardInbound { Message: ForwardReply }))
             replica.Checker.Replies(batch);
         // Only a part that was submitted by itself has a stamp.
         world.Coverage.CombinedWrites += _isCombined && !batch.HasStamp ? 1 : 0;
         world.Coverage.CombinedWritesDeferred += _isCombined && batch.HasStamp ? 1 : 0;
+        world.Bugs?.Completing(this, connection.Process);
         IsComplete = true;
-        while (connection.Pipeline.TryPeek(out var first) && first.IsComplete)
-            connection.Pipeline.Dequeue().Return();
+        connection.Advance();
     }
 
     public void Forwarded()
@@ -100,12 +91,34 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         $"\n  {connection.Process.Replicas[shard]}: no reply to {batch[0].Kind} of c{connection.Id}, READONLY {batch.ReadOnly}, "
         + $"submitted at {connection.Process.Node.Clock.ToVirtualTime(batch.Progress.SubmittedAt) / 1e6:F6}";
 
-    private void Return()
+    public void RejectReorderedReads()
+    {
+        if (!_isOrdered && world.Options.SeamBug != SeamBug.ReorderedReadReturned)
+            batch.RejectReorderedReads();
+        _isOrdered = true;
+    }
+
+    public void Return()
     {
         connection.Process.Unanswered.Remove(this);
-        if (world.Options.SeamBug != SeamBug.ReorderedReadReturned)
-            batch.RejectReorderedReads();
+        RejectReorderedReads();
         Done(batch);
         batch.Release();
+    }
+
+    /// <summary>In a run with moves. It goes behind the connection's deferred commands, or past a shard that serves no more.</summary>
+    private bool TryDefer()
+    {
+        if (world.Moves is null || batch.IsExplicit || batch.IsAdministrative)
+            return false;
+        batch.Allowance = ReplyAllowance.Of(connection.Chain, ReplyAllowance.BytesMax);
+        bool isMoved = !connection.Process.Router.Map.Is(shard, ShardLife.Serving) && batch.Blocked is null;
+        if (!isMoved && !connection.HasDeferred)
+            return false;
+        batch.Shard = shard;
+        batch.DeferFrom(0);
+        IsComplete = true;
+        connection.Advance();
+        return true;
     }
 }

@@ -174,7 +174,7 @@ internal sealed class ClientPool
             return Outcome.Unknown;
         if (replies.ReplyTo(index).Kind == ReplyKind.Error)
             return OutcomeOfError(operation, Encoding.UTF8.GetString(replies.ReplyBytes(index)));
-        if (operation.Kind != OperationKind.Get && ShardChecker.MayLose(replies.Policy, _world.Shards[replies.Shard].Records.MostVoters))
+        if (operation.Kind != OperationKind.Get && ShardChecker.MayLose(replies.Policy, MostVotersOf(replies.Shard)))
             return Outcome.Unknown;
 
         // A transaction may abort although the value is unchanged, for example after a change that was undone.
@@ -201,7 +201,7 @@ internal sealed class ClientPool
     {
         foreach (var node in _world.Nodes)
         {
-            if (elected.Shard.Id != ShardId.Meta && node != elected.Node && node.Find(elected.Shard) is { Core.IsLeading: true } old)
+            if (elected.Shard.Index < _world.DataShards && node != elected.Node && node.Find(elected.Shard) is { Core.IsLeading: true } old)
                 _world.Loop.After(10, () => Read(old.Process, elected.Shard.Id, fromReplica: false));
         }
     }
@@ -226,6 +226,10 @@ internal sealed class ClientPool
         _world.Coverage.KeysUndecided = checker.Undecided;
     }
 
+    /// <summary>A rerouted batch names the shard that it was made for.</summary>
+    private int MostVotersOf(int shard) =>
+        _world.Moves is null ? _world.Shards[shard].Records.MostVoters : _world.Shards.Max(static any => any.Records.MostVoters);
+
     private Outcome OutcomeOfError(Operation operation, string error)
     {
         _world.Trace($"client: #{operation.Id} gets {error}");
@@ -238,9 +242,10 @@ internal sealed class ClientPool
         if (error.EndsWith(MemoryRules.Full, StringComparison.Ordinal) && _world.Settings.Limit.Policy.IsVolatile)
             return Outcome.Rejected;
         if (_world.Options.Scenario == Scenario.Transfers
-            || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP"))
+            || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP" or "SESSIONMOVED"))
             _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
         _world.Coverage.SessionGaps += code == "SESSIONGAP" ? 1 : 0;
+        _world.Coverage.SessionsMoved += code == "SESSIONMOVED" ? 1 : 0;
         _world.Coverage.PoliciesImpossible += code == "NOREPLICAS" ? 1 : 0;
         _world.Coverage.WritesForAbsentRejected += error.StartsWith("NOREPLICAS all", StringComparison.Ordinal) ? 1 : 0;
         return code == "UNKNOWN" && _world.Options.SeamBug != SeamBug.RetryableErrorForAppended ? Outcome.Unknown : Outcome.Rejected;
@@ -354,11 +359,12 @@ internal sealed class ClientPool
             workload = (KeyWorkload)_random.Between((int)KeyWorkload.Queue, (int)KeyWorkload.SortedSet);
             if (ExpiresFields && _random.Chance(0.6))
                 workload = KeyWorkload.Hash;
-            // A script may use only keys that hash to its shard, so other numbers are left out.
-            while (HashSlot.ToShard(HashSlot.Of(BitConverter.GetBytes(History.Count)), _world.DataShards) != shard)
-                History.Add(new HistoryKey(shard, History.Count, workload));
         }
 
+        // A script may use only keys that hash to its shard, and a move sorts all by their hash. So other numbers are left out.
+        while ((workload >= KeyWorkload.Queue || _world.Moves is not null)
+            && HashSlot.ToShard(HashSlot.Of(BitConverter.GetBytes(History.Count)), _world.DataShards) != shard)
+            History.Add(new HistoryKey(shard, History.Count, workload));
         History.Add(new HistoryKey(shard, History.Count, workload));
         return History[^1];
     }

@@ -9,11 +9,16 @@ internal sealed class DatabaseClients(SimulatedWorld world, SimulationRandom ran
 {
     private const int Databases = 3;
 
+    private readonly long _until = world.Moves is null ? long.MaxValue : random.Between(0, world.Options.FaultMicros / 2);
     private long _lastId;
+
+    /// <summary>The model follows shard 0. After its seal only the check of the copy covers these databases.</summary>
+    private bool HasMoved => world.Moves?.Checker.IsSealed(0) == true;
 
     public void Start() => world.Loop.After(world.Clients.RestMicros + random.Around(random.Chance(0.5) ? 5_000 : 200_000), () =>
     {
-        if (world.Clients.IsCalm)
+        // A flush or swap makes a copy begin again, so under these clients no move would end.
+        if (world.Clients.IsCalm || world.Loop.Now > _until)
             return;
         Start();
         int database = 1 + random.Below(Databases), other = 1 + (database + random.Below(Databases - 1)) % Databases;
@@ -45,7 +50,7 @@ internal sealed class DatabaseClients(SimulatedWorld world, SimulationRandom ran
 
     private void Send(params DatabaseCommand[] commands)
     {
-        if (world.Clients.IsCalm || world.Clients.Connect() is not { } connection)
+        if (world.Clients.IsCalm || HasMoved || world.Clients.Connect() is not { } connection)
             return;
         var (batch, shard) = (CommandBatch.Rent(), world.Shards[0]);
         foreach (var command in commands)
@@ -57,7 +62,7 @@ internal sealed class DatabaseClients(SimulatedWorld world, SimulationRandom ran
         new ClientBatch(world, connection, shard: 0, batch, replies =>
         {
             // An unsafe recovery may lose what was committed.
-            for (int i = 0; i < commands.Length && replies is not null && shard == world.Shards[0]; i++)
+            for (int i = 0; i < commands.Length && replies is not null && shard == world.Shards[0] && !HasMoved; i++)
                 world.Databases.Answered(commands[i], replies, i, since);
         }).Send();
     }

@@ -62,7 +62,8 @@ internal sealed partial class FaultPlan
             return;
         }
 
-        if (world.Shards[random.Below(world.DataShards)].Leader is not { Core.Configuration: var members } leader)
+        int shards = world.Moves is null ? world.DataShards : world.Shards.Length;
+        if (world.Shards[random.Below(shards)].Leader is not { Core.Configuration: var members } leader)
             return;
         var strangers = Array.FindAll(Nodes, node => node.IsCurrent && !members.TryFind(node.Id, out _));
         if (strangers.Length > 0 && (members.Voters.Length + members.Promoting < world.Replicas || random.Chance(0.6)))

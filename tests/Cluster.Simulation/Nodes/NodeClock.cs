@@ -84,7 +84,9 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
             if (loop.Now < _dueAt || !process.MayRun(this))
                 return;
             tick();
-            if (loop.Now >= _dueAt)
+            if (_period == Timeout.InfiniteTimeSpan)
+                Dispose();
+            else if (loop.Now >= _dueAt)
                 Change(_period, _period);
         }
 

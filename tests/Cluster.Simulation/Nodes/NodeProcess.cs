@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
@@ -17,13 +18,16 @@ internal sealed class NodeProcess
 {
     private readonly SimulatedWorld _world;
     private readonly DiskThreads _threads;
-    private readonly LocalShard[] _shards;
+    private readonly List<LocalShard> _shards = [];
+    private readonly Func<ShardGroup, LocalShard> _open;
+    private readonly SimulatedMover? _mover;
     private readonly ShardDirectory _directory;
     private readonly ShardTicker _ticker;
     private readonly NodeTransfers _transfers;
     private readonly List<SimulationEvent> _postponed = [];
     private (bool Agreed, bool Wrong, long Epoch) _clockState;
     private SimulatedSlotManager _slots = null!;
+    private ShardServices _services = null!;
     private bool _isPaused;
 
     public NodeProcess(SimulatedWorld world, SimulatedNode node)
@@ -38,9 +42,11 @@ internal sealed class NodeProcess
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
         world.Bugs?.Starting(node);
         var wal = world.Settings.SharesSyncs ? NewSharedWal(environment) : null;
-        _shards = Array.ConvertAll(node.Shards, shard => new LocalShard(OptionsOf(shard, environment) with { SharedWal = wal }));
+        _open = shard => new LocalShard(OptionsOf(shard, environment) with { SharedWal = wal });
         Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);
         _directory = new ShardDirectory(world.DataShards);
+        AddShards();
+        _mover = world.Moves is null ? null : new SimulatedMover(world, this, _directory);
         _directory.Shares.Limit = world.Settings.Limit;
         _ticker = new ShardTicker(node.Clock, world.Settings.Shards.TickInterval);
         _transfers = new NodeTransfers(node.Clock, _threads);
@@ -77,7 +83,7 @@ internal sealed class NodeProcess
         Links = new SimulatedLinks(_world, this);
         Gossip = new SimulatedGossip(_world, Node);
         _slots = new SimulatedSlotManager(_world, this, _directory);
-        var services = new ShardServices
+        _services = new ShardServices
         {
             NodeId = Node.Id,
             Settings = _world.Settings.Shards,
@@ -95,8 +101,16 @@ internal sealed class NodeProcess
             SlotPolicies = _world.Settings.Slots,
             NextSeed = _world.Random.Next,
         };
-        Replicas = Array.ConvertAll(Node.Shards, shard => new SimulatedReplica(_world, this, shard, services, _shards[shard.Index]));
-        PublishPlacement();
+        Replicas = [];
+        AddReplicas();
+    }
+
+    public void Learn(ShardLayout layout)
+    {
+        _world.Trace(Node, $"learns the map of stage {layout.Map.Stage}");
+        AddShards();
+        AddReplicas();
+        _mover!.Review();
     }
 
     /// <summary>Stops the shards in order, as the end of the actor system does. The stores stay open.</summary>
@@ -183,6 +197,24 @@ internal sealed class NodeProcess
         _ticker.WakeAll();
     }
 
+    private void AddShards()
+    {
+        if (Node.Layout is { Map: var map })
+        {
+            _directory.Adopt(map);
+            Router.Adopt(map);
+        }
+
+        _shards.AddRange(Node.Shards[_shards.Count..(Node.Layout?.Map.Shards.Length ?? Node.Shards.Length)].Select(_open));
+    }
+
+    private void AddReplicas()
+    {
+        var added = Node.Shards[Replicas.Length.._shards.Count];
+        Replicas = [.. Replicas, .. added.Select(shard => new SimulatedReplica(_world, this, shard, _services, _shards[shard.Index]))];
+        PublishPlacement();
+    }
+
     /// <summary>Few shards are seldom in one round, so most nodes use the files for a single log too.</summary>
     private SharedWal NewSharedWal(StorageEnvironment environment) =>
         new(environment, SimulatedDisk.Folder, StateFile, SimulatedDisk.FolderOf)
@@ -233,6 +265,7 @@ internal sealed class NodeProcess
         Node.SavedClock = Clocks.State(Node.Disk.BootId) ?? Node.SavedClock;
         Node.Placement?.Tick(Replicas[^1]);
         _slots.Tick();
+        _mover?.Review();
         Links.Tick();
         foreach (var replica in Replicas)
         {

@@ -30,6 +30,12 @@ internal static class PrivateState
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<watched>P")]
     public static extern ref WatchedKeys WatchesOf(Evictor evictor);
 
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Phase>k__BackingField")]
+    public static extern ref MovePhase PhaseOf(MoveGate gate);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Body>k__BackingField")]
+    public static extern ref ReadOnlyMemory<byte> BodyOf(MoveRead read);
+
     public static bool IsLost(ShardHost host) =>
         $"{typeof(ShardHost).GetField("_phase", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(host)}" == "Lost";
 

@@ -72,6 +72,8 @@ internal sealed class SimulatedLinks : IShardPeers
             return;
         }
 
+        if (packet.Shard >= _process.Replicas.Length)
+            return;
         var replica = _process.Replicas[packet.Shard];
         if (packet.Kind != PeerItemKind.ReplicaStatus)
             Parking.Disturb(replica.Shard.Id);
@@ -183,7 +185,7 @@ internal sealed class SimulatedLinks : IShardPeers
         _vouched.Clear();
         if (!link.Pair.Take(heartbeat, link.HeardAt, _vouched))
             return;
-        foreach (var (shard, term) in _vouched)
+        foreach (var (shard, term) in _vouched.Where(change => change.Shard < _process.Replicas.Length))
             ReplicaOf(shard).Post(new ShardVouched(link.Peer.Id, term, link.HeardAt));
     }
 

@@ -18,7 +18,7 @@ internal sealed class SimulatedNode
         _world = world;
         Index = index;
         Id = SimulatedWorld.NodeId(index);
-        Shards = world.Shards;
+        (Shards, Layout) = (world.Shards, world.Moves?.Layout);
         Disk = new SimulatedDisk(world, world.Random.Fork(), Id);
         Clock = new NodeClock(world.Loop, world.Random);
     }
@@ -55,10 +55,14 @@ internal sealed class SimulatedNode
     /// <summary>The newest topology that the node knows. Null in a run without a meta shard.</summary>
     public TopologyContent? Topology { get; set; }
 
+    /// <summary>The newest one that the node knows. Null in a run without moves.</summary>
+    public ShardLayout? Layout { get; set; }
+
     public SimulatedReplica[] Replicas => Process?.Replicas ?? [];
 
-    /// <summary>Null if the node is down or belongs to another lineage.</summary>
-    public SimulatedReplica? Find(ShardGroup shard) => Shards[shard.Index] == shard ? Process?.Replicas[shard.Index] : null;
+    /// <summary>Null if the node is down, belongs to another lineage, or does not know the shard yet.</summary>
+    public SimulatedReplica? Find(ShardGroup shard) =>
+        Shards[shard.Index] == shard && shard.Index < Replicas.Length ? Replicas[shard.Index] : null;
 
     public bool HasFolder(ShardGroup shard) => Disk.Files.FolderExists(SimulatedDisk.FolderOf(shard));
 

@@ -48,6 +48,9 @@ internal sealed class Coverage
     public long PowerAtCreated, PowerAtReused, PowerAtBegun, PowerAtWritten, PowerAtSynced, PowerAtFinished, PowerAtTicket;
     public long PowerAtPaying, PowerAtPaid, PowerAtReplayed, PowerAtNaming, PowerAtUnnamed;
 
+    // Moves.
+    public long MovesFinished, MovesCancelled, Joins, Drivers, CopiesBroken, PausesUndone, KeysMoved, BatchesResubmitted, SessionsMoved;
+
     // Leadership and membership.
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
     public long ConfigurationChanges, ConfigurationsCommitted, ReplicasDeleted, StrangersRejected, Parkings, ParkedShardsDoubted;

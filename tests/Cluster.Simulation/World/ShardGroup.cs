@@ -13,13 +13,13 @@ internal sealed class ShardGroup
     public ShardGroup(SimulatedWorld world, int index, Configuration first, RecordTree records)
     {
         (_world, Index, FirstConfiguration, Records) = (world, index, first, records);
-        Id = index == world.DataShards ? ShardId.Meta : index;
+        Id = index == world.DataShards && world.Moves is null ? ShardId.Meta : index;
         Checker = new ShardChecker(world, this);
         Slots = new SlotChecker(world, this);
         Replicas = Array.ConvertAll(world.Nodes, node => new ReplicaChecker(world, this, node));
     }
 
-    /// <summary>The position in the simulator's arrays. The meta shard comes last.</summary>
+    /// <summary>The position in the simulator's arrays. The meta shard comes last, in a run without moves.</summary>
     public int Index { get; }
 
     /// <summary>The product's shard number.</summary>

@@ -30,15 +30,16 @@ internal sealed class SimulatedWorld : IDisposable
 
     public SimulatedWorld(SimulationOptions options)
     {
-        Options = options;
+        bool isWild = options.Scenario == Scenario.AllFaults, moves = options.Moves ?? (isWild && options.Seed / 6 % 3 == 1);
+        Options = options = moves ? options with { Places = false, Recovers = false, Evicts = false } : options;
         Random = new SimulationRandom(options.Seed * 0x2545F4914F6CDD1D + 1);
-        bool isWild = options.Scenario == Scenario.AllFaults;
         bool places = options.Places ?? (isWild && Random.Chance(0.4));
         _hasSlotHolders = options.HasSlotHolders ?? (isWild && Random.Chance(0.4));
         Replicas = options.Replicas ?? (Random.Chance(0.8) ? 3 : 5);
         DataShards = options.Shards ?? (Random.Chance(0.75) ? 1 : 2);
         Settings = new DrawnSettings(options, Random.Fork());
         Clocks = new ClockChecker(this);
+        Moves = moves ? new SimulatedMoves(this, Random.Fork()) : null;
         Bugs = options.SeamBug == SeamBug.None && options.CoreBug == PlantedBug.None ? null : new BugInjector(options);
         Shards = new ShardGroup[DataShards + (places ? 1 : 0)];
         Nodes = new SimulatedNode[Replicas + (options.Spares ?? Random.Below(3))];
@@ -66,6 +67,7 @@ internal sealed class SimulatedWorld : IDisposable
     /// <summary>The replication factor.</summary>
     public int Replicas { get; }
 
+    /// <summary>Those of the first topology.</summary>
     public int DataShards { get; }
 
     public SimulatedNode[] Nodes { get; }
@@ -78,6 +80,9 @@ internal sealed class SimulatedWorld : IDisposable
 
     /// <summary>Null in a run without a meta shard.</summary>
     public MetaPlacement? Placement { get; private set; }
+
+    /// <summary>Null in a run without moves.</summary>
+    public SimulatedMoves? Moves { get; }
 
     public ClientPool Clients { get; }
 
@@ -129,6 +134,7 @@ internal sealed class SimulatedWorld : IDisposable
             Clients.Start();
             if (Options.HasDatabases ?? (Options.Scenario == Scenario.AllFaults && Options.Seed % 5 is 1 or 4))
                 new DatabaseClients(this, Random.Fork()).Start();
+            Moves?.Start();
             Faults.Begin();
             RunUntil(Options.FaultMicros);
             Faults.End();
@@ -155,6 +161,14 @@ internal sealed class SimulatedWorld : IDisposable
         (Shards, Placement) = (shards, placement);
         StartSlotHolders();
         Clients.Restart();
+    }
+
+    /// <summary>For the children of a move.</summary>
+    public void AddShards(int count)
+    {
+        Shards = [.. Shards, .. Enumerable.Range(Shards.Length, count - Shards.Length).Select(NewShard)];
+        foreach (var node in Nodes)
+            node.Shards = Shards;
     }
 
     /// <summary>The first violation is kept, because the product may catch the exception.</summary>
@@ -213,7 +227,8 @@ internal sealed class SimulatedWorld : IDisposable
         long backOff = Nodes.SelectMany(static node => node.Replicas)
             .Max(replica => replica.Node.Clock.ToVirtualTime(PrivateState.ReopensAt(replica.Host)) - Loop.Now);
         long limit = Math.Max(RecoveryMicros, Math.Min(backOff, BackOffMicrosMax) + RecoveryMicros / 2);
-        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged) || Faults.Damage.Describe() != "")
+        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged) || Faults.Damage.Describe() != ""
+            || Moves is { IsSettled: false })
         {
             if (Faults.QuietMicros >= limit)
             {

@@ -76,6 +76,11 @@ internal sealed record SimulationOptions
     /// <summary>There is a meta shard, and its planner moves replicas.</summary>
     public bool? Places { get; init; }
 
+    /// <summary>
+    /// Shards are split and joined. Null: in every third seed with all faults. Such a run has no meta shard, eviction or unsafe recovery.
+    /// </summary>
+    public bool? Moves { get; init; }
+
     /// <summary>An unsafe recovery continues with one node. The excluded nodes return later.</summary>
     public bool? Recovers { get; init; }
 

@@ -30,7 +30,8 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
     private volatile bool _isWaiting;
     private volatile bool _isDone;
     private int _end;
-    private BlockedClients? _clients;
+    private volatile BlockedClients? _clients;
+    private volatile ShardQueue _queue = queue;
 
     /// <summary>A try has come back without a result.</summary>
     public bool IsWaiting => _isWaiting || sibling?.IsWaiting == true;
@@ -78,7 +79,7 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
     public bool End(WaitEnd reason)
     {
         bool ends = !_isDone && Interlocked.CompareExchange(ref _end, (int)reason, 0) == 0;
-        if (ends) queue.Interrupt(this);
+        if (ends) _queue.Interrupt(this);
         return sibling?.End(reason) == true || ends;
     }
 
@@ -90,8 +91,15 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
     internal void Begin(BlockedClients clients, CommandBatch batch, long id)
     {
         (_clients, Batch, Id) = (clients, batch, id);
+        if (Deadline != 0) return;
         Deadline = timeoutMillis is 0 or > TimeoutMillisMax ? long.MaxValue : batch.Progress.SubmittedAt + timeoutMillis * 1000;
     }
+
+    /// <summary>False once it has left for another shard, whose actor may be using it.</summary>
+    internal bool IsWith(BlockedClients clients) => _clients == clients && Batch is not null;
+
+    /// <summary>It keeps its deadline and its ticket. The caller then submits its batch to that queue.</summary>
+    internal void LeaveFor(ShardQueue to) => (Epoch, IsDue, _clients, _queue) = (0, false, null, to);
 
     /// <summary>Returns true the first time.</summary>
     internal bool MarkWaiting() => !_isWaiting && (_isWaiting = true);

@@ -48,6 +48,7 @@ internal sealed partial class BlockedClients
     private void EndTry(BlockedCall call, CommandBatch batch)
     {
         bool wasLast = (batch[0].Flags & CommandFlags.LastTry) != 0;
+        if (batch.IsMoved && TryFollowKeys(call, batch)) return;
         if (WaitReply.TryRead(batch, out var reply))
         {
             NoteRegistration(call, batch, reply);
@@ -73,6 +74,28 @@ internal sealed partial class BlockedClients
         if (call.MarkWaiting() && call.Deadline != long.MaxValue) _deadlines.Add(call);
         if (call.Failed is null && (call.IsDue || IsOver(call))) Retry(call, _woken);
         else if (call.Failed is not null || call.Epoch < _epoch || call.Epoch == 0) Retry(call, _unregistered);
+    }
+
+    /// <summary>Hands the call to the shard that has its keys now. Otherwise it leaves an error in the try.</summary>
+    private bool TryFollowKeys(BlockedCall call, CommandBatch moved)
+    {
+        services.Router.NoteSealed(shard);
+        var client = call.Batch!;
+        int home = CommandHome.Of(client, 0, services.Router.Map, shard);
+        if (home == shard || home == CommandHome.Several)
+        {
+            moved.SetError(0, home == shard ? ShardErrors.BeingMoved : Rerouting.Parted);
+            return false;
+        }
+
+        moved.Release();
+        _left.Add(call.Id);
+        _calls.Remove(call.Id);
+        _deadlines.Remove(call);
+        var queue = services.Router.QueueOf(home);
+        call.LeaveFor(queue);
+        if (!queue.Submit(client)) client.Reject(ShardQueue.FullError);
+        return true;
     }
 
     private void NoteRegistration(BlockedCall call, CommandBatch batch, in WaitReply reply)
@@ -102,7 +125,7 @@ internal sealed partial class BlockedClients
     /// <summary>The call's time is up, or it was ended.</summary>
     private void Interrupt(BlockedCall call)
     {
-        if (call.Batch is null) return;
+        if (!call.IsWith(this)) return;
         if (call.Try is null)
         {
             if (!Conclude(call)) Retry(call, _woken);
@@ -154,7 +177,7 @@ internal sealed partial class BlockedClients
     /// <summary>Without a leader, nothing else takes calls from that queue.</summary>
     private void DropEnded()
     {
-        var live = _unregistered.Where(call => call.Batch is not null).Distinct().ToArray();
+        var live = _unregistered.Where(call => call.IsWith(this)).Distinct().ToArray();
         _unregistered.Clear();
         foreach (var call in live) _unregistered.Enqueue(call);
     }

@@ -41,6 +41,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     private long _checkAt;
     private bool _isChecking;
     private bool _hasWithdrawn;
+    private bool _hasMoved;
 
     /// <summary>Not null while this node leads.</summary>
     public WaitLines? Lines { get; set; }
@@ -73,6 +74,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
             if (_calls.Count == 0) _checkAt = _clock.Now + CheckMicros;
             call.Begin(this, batch, ++_lastId);
             _calls.Add(call.Id, call);
+            if (call.IsWaiting && call.Deadline != long.MaxValue && call.Tries > 0) _deadlines.Add(call);
             if (call.EndedBy is WaitEnd.None or WaitEnd.Timeout)
             {
                 batch = BeginTry(call);
@@ -171,6 +173,8 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     {
         if (sender.Leader != _leader) (_leader, _checkAt) = (sender.Leader, 0);
         if (_leader is not null) NoteEpoch(WaitLines.FirstEpochOf(sender.Term));
+        // In case the wake-up at the seal was lost.
+        if (!_hasMoved && (_hasMoved = services.Router.Map[shard].Life >= ShardLife.Retired)) Wake([.. _calls.Keys]);
         if (now >= _pausedUntil) _pausedUntil = 0;
         while (_deadlines.Min is { } call && now >= call.Deadline)
         {
@@ -231,7 +235,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         while (NextQueue() is { } queue)
         {
             var call = queue.Dequeue();
-            if (call is not { IsDue: true, Try: null, Batch: not null } || (IsOver(call) && Conclude(call))) continue;
+            if (!call.IsWith(this) || call is not { IsDue: true, Try: null } || (IsOver(call) && Conclude(call))) continue;
             if (TryRefuse(call)) continue;
             batch = BeginTry(call);
             return true;

@@ -14,6 +14,8 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     /// <summary>A new leader serves no blocking command for this long, so that the nodes can register their waiters again (C26).</summary>
     private const long GatherMicros = 250_000;
 
+    private const long MoveGatherMicros = 100_000;
+
     /// <summary>A node that lets a wake-up go unanswered for this long is forgotten (C25).</summary>
     private const long AnswerMicros = 1_000_000;
 
@@ -57,6 +59,19 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     public void AllChanged() => _changed.UnionWith(_keys.Keys);
 
     public void AllChanged(int database) => _changed.UnionWith(_keys.Keys.Where(key => key.Space == database));
+
+    /// <summary>The shard is sealed, so their next tries send them to its children.</summary>
+    public void WakeAll()
+    {
+        foreach (var node in _nodes.Values)
+        {
+            foreach (var waiter in node.Waiters.Values) Wake(waiter);
+            SendWakeUps(node);
+        }
+    }
+
+    /// <summary>The waiters of a move's parents are on their way here, with their tickets.</summary>
+    public void GatherFrom(long now) => _gathersUntil = now + MoveGatherMicros;
 
     public void Leave(Guid node, long id)
     {

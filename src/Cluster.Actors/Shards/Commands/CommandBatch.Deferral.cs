@@ -4,12 +4,20 @@ namespace Cluster.Actors.Shards;
 // batch.
 public sealed partial class CommandBatch
 {
+    /// <summary>The integer of a command that a sealed shard has deferred.</summary>
+    private const long MovedMark = long.MinValue;
+
     private ReplyMemory.Account? _account;
     private long _chargedBytes;
 
     public ReplyAllowance Allowance { get; set; }
 
     public bool HasDeferred => IsDeferred(Count - 1);
+
+    internal bool IsMoved => ReplyAt(Count - 1) is { Kind: ReplyKind.Deferred, Integer: MovedMark };
+
+    /// <summary>Of the queue that it was submitted to.</summary>
+    internal ShardRouter? Router { get; set; }
 
     /// <summary>Whether the shard defers all later batches of the same chain. Valid once the batch is complete.</summary>
     public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
@@ -28,6 +36,31 @@ public sealed partial class CommandBatch
     public void DeferFrom(int index)
     {
         for (int i = index; i < Count; i++) ReplyAt(i) = new Reply { Kind = ReplyKind.Deferred, Integer = ResumedReads.MarkIn(this, i) };
+    }
+
+    /// <summary>These commands had no effect in this shard and never will.</summary>
+    internal void MoveFrom(int index)
+    {
+        for (int i = index; i < Count; i++) ReplyAt(i) = new Reply { Kind = ReplyKind.Deferred, Integer = MovedMark };
+    }
+
+    /// <summary>
+    /// On the client's node. A connection keeps the order of its batches, and resubmits moved commands like other deferred ones. For any
+    /// other owner they are rerouted here, and then it returns true.
+    /// </summary>
+    private bool TryReroute()
+    {
+        int first = 0;
+        while (!IsDeferred(first)) first++;
+        Router!.NoteSealed(Shard);
+        if (Allowance.IsPresent || Owner is CombinedBatch)
+        {
+            DeferFrom(first);
+            return false;
+        }
+
+        new Rerouting(Router, this).Begin(first);
+        return true;
     }
 
     public void RefuseDeferred(ReadOnlySpan<byte> error)

@@ -158,7 +158,7 @@ public sealed partial class CommandBatch
         if (Allowance.IsPresent && !ReadOnly && HasDeferred) Session?.NoteDeferred(Shard, Allowance.Chain);
         // Replies for another node count until the link has sent them.
         if (_account is not null && owner is not ForwardOrigin) ChargeTo(null);
-        owner.Completed(this);
+        if (!IsMoved || owner is ForwardOrigin or BlockedCall || !TryReroute()) owner.Completed(this);
     }
 
     /// <summary>Clears all replies, after they are written or before a new evaluation.</summary>

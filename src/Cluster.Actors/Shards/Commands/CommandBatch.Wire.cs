@@ -290,7 +290,8 @@ public sealed partial class CommandBatch
             int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
             total += length;
             var kind = (ReplyKind)header[0];
-            bool isKnown = kind is > ReplyKind.None and <= ReplyKind.Resp && (kind != ReplyKind.Deferred || Allowance.IsPresent);
+            bool isKnown = kind is > ReplyKind.None and <= ReplyKind.Resp && (kind != ReplyKind.Deferred || Allowance.IsPresent
+                || BinaryPrimitives.ReadInt64LittleEndian(header[8..]) == MovedMark);
             if (!isKnown || length < 0 || total > bytes.Length)
                 throw new CommandFormatException("a reply does not have the documented shape");
         }

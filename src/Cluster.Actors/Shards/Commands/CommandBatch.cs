@@ -225,6 +225,7 @@ public sealed partial class CommandBatch
         Policy = default;
         Allowance = default;
         Owner = null;
+        Router = null;
         Blocked = null;
         OwnerTag = 0;
         Shard = 0;

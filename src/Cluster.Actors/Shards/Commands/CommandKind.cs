@@ -117,6 +117,9 @@ public enum CommandKind : byte
     /// </summary>
     CountReplicas = 208,
 
+    /// <summary>A <see cref="Moves.MoveRequest"/> → bulk: a <see cref="Moves.MoveReply"/>.</summary>
+    Move = 209,
+
     /// <summary>A cluster-wide request (AdminRequest). The local topology actor handles it, and it is never forwarded as a batch.</summary>
     Order = 210,
 }
@@ -125,7 +128,7 @@ public enum CommandKind : byte
 internal static class CommandKinds
 {
     public static bool IsKnown(CommandKind kind) =>
-        kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.CountReplicas);
+        kind is (>= CommandKind.Get and <= CommandKind.Call) or (>= CommandKind.Transfer and <= CommandKind.Move);
 
     /// <summary>It is a <see cref="KeyRequest"/>.</summary>
     public static bool IsRequest(CommandKind kind) =>

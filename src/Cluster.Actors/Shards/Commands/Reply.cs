@@ -21,7 +21,7 @@ public enum ReplyKind : byte
     /// </summary>
     Array = 6,
 
-    /// <summary>Not evaluated: the connection submits it again. Only with a <see cref="ReplyAllowance"/>, or under C29.</summary>
+    /// <summary>Not evaluated: it is submitted again. Only with a <see cref="ReplyAllowance"/>, under C29, or after a move.</summary>
     Deferred = 7,
 
     /// <summary>A data command's reply in RESP, from <see cref="CommandBatch.ReplyBytes"/>. The integer is 1 if it wrote.</summary>

@@ -10,6 +10,9 @@ public readonly record struct WatchToken(long Term, long Lsn)
 {
     public const int Bytes = 16;
 
+    /// <summary>A child of a move puts its number plus one above these bits of the term.</summary>
+    internal const int TagShift = 48;
+
     /// <summary>The token of a failed WATCH. An EXEC with it always aborts.</summary>
     public static readonly WatchToken Unknown;
 

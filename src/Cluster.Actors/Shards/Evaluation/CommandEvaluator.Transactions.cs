@@ -12,6 +12,8 @@ internal sealed partial class CommandEvaluator
 
     public WatchedKeys Watched => _watched;
 
+    private long WatchTag => Move?.WatchTag ?? 0;
+
     private ReplyDependency Watch(CommandBatch batch, int index)
     {
         // Delete an expired key before watching it, or the deletion would count as a change.
@@ -19,7 +21,7 @@ internal sealed partial class CommandEvaluator
         // A record of this term that includes the key's last change. It is committed if possible, so that the next leader has it too.
         var position = Lsn.Max(Lsn.Max(_store.CommitLsn, _store.Terms.Last.First), lookup.PendingLsn);
         _watched.Watch(_store.Databases.IdOf(batch[index].Database, batch.Key(index)), position, lookup.Found);
-        new WatchToken(_term.Value, position.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
+        new WatchToken(_term.Value ^ WatchTag, position.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
         // The token reveals no data. That of a deposed leader is older than it could be, which can only abort the transaction.
         return ReplyDependency.None;
     }
@@ -35,7 +37,8 @@ internal sealed partial class CommandEvaluator
             for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
             {
                 // Expiry is a change and gets a record (S11), whatever the transaction's outcome.
-                var (key, token) = (_store.Databases.IdOf(reader.Database, reader.Key), reader.Token);
+                var key = _store.Databases.IdOf(reader.Database, reader.Key);
+                var token = reader.Token with { Term = reader.Token.Term ^ WatchTag };
                 var lookup = _store.Databases.Find(key);
                 if (lookup.IsExpired(CommandTime) && !TryAppendExpired(batch, index, reader.Database, reader.Key, ref lookup))
                 {

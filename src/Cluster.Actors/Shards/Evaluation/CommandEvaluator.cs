@@ -52,6 +52,8 @@ internal sealed partial class CommandEvaluator
 
     public IShardJournal? Journal { get; init; }
 
+    public MoveGate? Move { get; init => field = _staged.Nested.Move = value; }
+
     public ShardEvents? Events { get; init => (field, _staged.Events.Broker) = (value, value?.Broker); }
 
     /// <summary>Asked within a batch that has written <see cref="BurstBytes"/> more than its arguments, as SETBIT or APPEND can.</summary>
@@ -100,8 +102,16 @@ internal sealed partial class CommandEvaluator
         }
 
         int from = began;
+        if (from == 0 && Move?.TryAnswerNamed(batch) == true) return new(batch.Count, dependency, cold);
         if (from == 0 && batch.HasStamp && Resume(batch, ref from, ref dependency) is { } replies)
             return new(0, dependency, cold, Need.Values, replies);
+        if (Move is { IsSealed: true })
+        {
+            // Only after the session has shown what an earlier attempt applied.
+            batch.MoveFrom(from);
+            return new(batch.Count, dependency, cold);
+        }
+
         if (from == 0) Limiter.Begin(batch);
         for (int i = from; impossible is not null && i < batch.Count; i++)
             if (batch[i].IsWrite && !batch.IsAnswered(i)) batch.SetError(i, impossible);

@@ -176,7 +176,7 @@ internal sealed class CommandRunner(StagedKeys staged, ReplyLimiter limiter, Act
         (staged.Keyspace.RefusesData, staged.Keyspace.MayUseReserve) = (_isFull, false);
         staged.Keyspace.MayEvict = Gate is { MayEvict: true };
         staged.Nested.ReportsReads = (batch[index].Flags & CommandFlags.ReportsReads) != 0;
-        staged.Nested.RunAs(batch.CallerOf(index));
+        staged.Nested.RunFor(batch, index);
         staged.Keyspace.Wait = batch.IsTry(index) ? Wait.Clear() : null;
         CommandCall.Run(command, arguments, staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;

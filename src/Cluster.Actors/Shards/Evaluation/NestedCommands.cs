@@ -8,13 +8,19 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     private readonly List<int> _keys = [];
     private Permissions? _caller;
     private byte[] _encodedCaller = [];
+    private (CommandBatch Batch, int Index) _call;
 
     /// <summary>The script's client has a cache, so it must learn which keys are read.</summary>
     public bool ReportsReads { get; set; }
 
+    /// <summary>Null on a worker.</summary>
+    public MoveGate? Move { get; set; }
+
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
-    public void RunAs(ReadOnlySpan<byte> permissions)
+    public void RunFor(CommandBatch batch, int index)
     {
+        _call = (batch, index);
+        var permissions = batch.CallerOf(index);
         if (permissions.SequenceEqual(_encodedCaller)) return;
         _caller = permissions.IsEmpty ? null : Permissions.Decode(permissions);
         _encodedCaller = permissions.ToArray();
@@ -76,6 +82,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
         {
             if (!staged.Owns(arguments[key]))
                 return "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}";
+            Move?.ReviewScript(_call.Batch, _call.Index, staged.Database, arguments[key]);
         }
 
         return command.AddsData && staged.Keyspace.RefusesData ? MemoryRules.Full : null;

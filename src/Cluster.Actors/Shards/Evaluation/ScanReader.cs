@@ -60,7 +60,7 @@ internal static class ScanReader
         reply.Reset();
     }
 
-    public static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.EpochMask);
+    public static int EpochOf(ShardStore store) => (int)(store.ScanEpoch & ScanCursor.StoreEpochMask);
 
     /// <summary>Returns the position to resume from, or null if it made no progress.</summary>
     private static uint? AppendNames(

@@ -57,8 +57,9 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <summary>What the policy cannot evict.</summary>
     public long PinnedBytes(EvictionPolicy policy, int? without = null)
     {
-        long bytes = (long)directory.Shards * EmptyShardBytes;
-        for (int shard = 0; shard < directory.Shards; shard++)
+        var serving = directory.Map.Serving;
+        long bytes = (long)serving.Length * EmptyShardBytes;
+        foreach (int shard in serving)
             if (shard != without && directory[shard].Size is var size) bytes += size.Bytes - policy.EvictableBytesOf(size);
         return bytes;
     }
@@ -67,9 +68,11 @@ internal sealed class ShardShares(ShardDirectory directory)
     public long ExcessBytes(int own, DataLimit limit)
     {
         if (limit.Bytes == 0) return 0;
-        Span<long> evictable = stackalloc long[directory.Shards];
+        var map = directory.Map;
+        Span<long> evictable = stackalloc long[map.Shards.Length];
+        evictable.Clear();
         long room = limit.Bytes;
-        for (int shard = 0; shard < evictable.Length; shard++)
+        foreach (int shard in map.Serving)
         {
             var size = directory[shard].Size;
             evictable[shard] = limit.Policy.EvictableBytesOf(size);
@@ -83,9 +86,11 @@ internal sealed class ShardShares(ShardDirectory directory)
     public long ExcessEntries(int own, EvictionPolicy policy, KeyMemory node)
     {
         if (!node.Holds(own)) return 0;
-        Span<long> evictable = stackalloc long[directory.Shards];
+        var map = directory.Map;
+        Span<long> evictable = stackalloc long[map.Shards.Length];
+        evictable.Clear();
         long room = node.BytesMax / 100 * KeyMemoryPercent / DataSize.EntryBytes;
-        for (int shard = 0; shard < evictable.Length; shard++)
+        foreach (int shard in map.Serving)
         {
             var size = node.Holds(shard) ? directory[shard].Size : default;
             evictable[shard] = (long)Math.Ceiling(size.Entries * (policy.EvictableBytesOf(size) / Math.Max(1.0, size.Bytes)));

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>Routes commands about the shard itself. They reach the leader like writes, each in a batch of its own.</summary>
 internal sealed class AdminCommands(
     Action<long> announce, WaitingBatches waiting, Bookmarks bookmarks, LocalReads reads, ReplicaSlots slots, LeadershipTransfer transfer,
-    Membership membership, BlockedClients blocked)
+    Membership membership, BlockedClients blocked, MoveKeeper moves)
 {
     private const int NodeIdBytes = 16;
 
@@ -30,6 +30,7 @@ internal sealed class AdminCommands(
         if (kind == CommandKind.Bookmark) waiting.Add(batch, ReplyDependency.Look(bookmarks.Issue(batch)));
         else if (kind is CommandKind.WaitBookmark or CommandKind.Staleness) reads.Describe(batch, now);
         else if (kind == CommandKind.ReplicationSlot) slots.Execute(batch, now);
+        else if (kind == CommandKind.Move) moves.Execute(batch, now);
         else if (kind is CommandKind.CheckWaiters or CommandKind.CountReplicas) waiting.Add(batch, blocked.Lines!.Answer(batch));
         else if (batch.Key(0).Length != NodeIdBytes) batch.Reject("ERR a node id has 16 bytes"u8);
         else

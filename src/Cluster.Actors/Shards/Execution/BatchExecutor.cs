@@ -6,11 +6,12 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or another turn, or while writes are
-/// throttled. Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19).
+/// throttled. Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19),
+/// or while a move pauses the shard.
 /// </summary>
 internal sealed class BatchExecutor(
     ReplicaContext context, CommandEvaluator evaluator, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
-    PolicyCheck policies, LargeRecords largeRecords)
+    PolicyCheck policies, LargeRecords largeRecords, MoveGate move)
 {
     /// <summary>A command is rejected after this many fetches: its key keeps being written, or its value keeps moving.</summary>
     private const int FetchAttemptsMax = 32;
@@ -56,13 +57,14 @@ internal sealed class BatchExecutor(
     public void Execute(CommandBatch batch)
     {
         _long?.KillIfAsked(batch);
+        move.Review(batch);
         if (_held.Count > 0 && _held.IsHeld(batch.Owner!.Lane))
         {
             if (TryHold(batch) is { } behind) Prefetch(behind);
             return;
         }
 
-        if (RunsAlone || (batch.HasWrite && !throttle.MayWrite()))
+        if (RunsAlone || move.Holds(batch) || (batch.HasWrite && !throttle.MayWrite()))
         {
             TryHold(batch);
             return;
@@ -138,6 +140,13 @@ internal sealed class BatchExecutor(
         return _long is not null;
     }
 
+    /// <summary>Its batch stays held.</summary>
+    public void AbandonLongCommand()
+    {
+        _long?.Abandon();
+        (_alone, _long) = (null, null);
+    }
+
     public void ResumeHeld()
     {
         if (HasHeld && _leadership.CanAppend) ResumeLanes();
@@ -152,7 +161,7 @@ internal sealed class BatchExecutor(
             if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
                 StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
             while (!RunsAlone && _held.FirstOlderThan(now - context.WriteTimeoutMicros / 2, toDefer: true) is { } slow) DeferRest(slow);
-            long heldMax = RunsAlone ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
+            long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
             while (_held.FirstOlderThan(now - heldMax) is { } held) RejectRest(held, HoldReason);
             CommitAdvanced();
             if (_leadership.CanFinishAccepted) ResumeLanes();
@@ -182,16 +191,11 @@ internal sealed class BatchExecutor(
     }
 
     private ReadOnlySpan<byte> HoldReason =>
-        RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
+        !move.Serves || move.HoldsWrites ? ShardErrors.BeingMoved
+        : RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
         : throttle.Reason is { IsEmpty: false } throttled ? throttled
         : _held.FetchBytes > 0 ? ShardErrors.ReadersBusy
         : ShardErrors.NotAccepted;
-
-    private void AbandonLongCommand()
-    {
-        _long?.Abandon();
-        (_alone, _long) = (null, null);
-    }
 
     private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null, LongCommand? finished = null)
     {
@@ -309,7 +313,8 @@ internal sealed class BatchExecutor(
 
     private void ResumeLane(object lane)
     {
-        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && (!held.Batch.HasWrite || throttle.MayWrite()))
+        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch)
+            && (!held.Batch.HasWrite || throttle.MayWrite()))
             if (Resume(held, finished: null) == Need.Space) return;
     }
 

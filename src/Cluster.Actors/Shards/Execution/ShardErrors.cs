@@ -23,6 +23,11 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large"u8;
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
     public static ReadOnlySpan<byte> LongCommand => "TRYAGAIN the shard is busy with a long command or script"u8;
+    public static ReadOnlySpan<byte> BeingMoved => "TRYAGAIN the shard waits for the end of a move"u8;
+    public static ReadOnlySpan<byte> SessionOfParent =>
+        "UNKNOWN outcome unknown, shard=? term=? lsn=? (the session began before its shard was moved: start a new session)"u8;
+    public static ReadOnlySpan<byte> SessionMoved =>
+        "SESSIONMOVED nothing was applied: the session began before its shard was moved, so start a new session"u8;
     public static ReadOnlySpan<byte> Withdrawn => "TRYAGAIN the client no longer waits"u8;
     public static ReadOnlySpan<byte> ScansBusy => "TRYAGAIN too many SCAN commands are in progress"u8;
     public static ReadOnlySpan<byte> PatternTooCostly => "ERR the MATCH pattern takes too long on one key: use a shorter pattern"u8;

@@ -110,7 +110,7 @@ internal sealed class LeadershipTransfer(
         {
             if (!_core.IsNear(voter.Node, now) || registry.DeclinesLeadership(voter.Node) || !isEligible(voter.Node)) continue;
             int leads = 0;
-            for (int shard = 0; shard < directory.Shards; shard++)
+            foreach (int shard in directory.Map.Serving)
                 if (directory[shard].Leadership.Leader == voter.Node) leads++;
             var rank = (PenaltyOf(voter.Node), leads);
             if (rank.CompareTo(best) < 0) (chosen, best) = (voter.Node, rank);

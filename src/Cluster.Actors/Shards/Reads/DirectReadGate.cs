@@ -7,7 +7,7 @@ namespace Cluster.Actors.Shards;
 /// Invariant: it runs before each of the core's effects. So readers lose their confirmation before any message leaves that could let
 /// another replica lead, such as a vote, a TimeoutNow or a configuration.
 /// </remarks>
-internal sealed class DirectReadGate(ReplicaContext context, ShardServices services, Freshness freshness)
+internal sealed class DirectReadGate(ReplicaContext context, ShardServices services, Freshness freshness, MoveGate move)
 {
     private readonly ShardQueue? _queue = services.QueueOf(context.Shard);
     private readonly Leadership _leadership = context.Leadership;
@@ -15,7 +15,8 @@ internal sealed class DirectReadGate(ReplicaContext context, ShardServices servi
     public void Review()
     {
         if (_queue is null) return;
-        if (_leadership.IsFenced || !freshness.IsComplete || services.Clocks is { IsAgreed: false })
+        if (_leadership.IsFenced || !freshness.IsComplete || services.Clocks is { IsAgreed: false }
+            || !move.ServesCommitted || (_leadership.IsLeading && !move.Serves))
         {
             _queue.Reader = null;
             return;

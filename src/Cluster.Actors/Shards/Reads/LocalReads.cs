@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>Serves READONLY batches from this replica's committed state, within the staleness that the client allows.</summary>
 internal sealed class LocalReads(
     ReplicaContext context, CommandEvaluator evaluator, ShardClock clock, ColdReads coldReads, Freshness freshness, Bookmarks bookmarks,
-    Resync resync, ReplicaParking parking)
+    Resync resync, ReplicaParking parking, MoveGate move)
 {
     private readonly Leadership _leadership = context.Leadership;
 
@@ -24,7 +24,7 @@ internal sealed class LocalReads(
     /// <summary>On a leader, a read with a staleness bound is evaluated like any other read.</summary>
     public bool Serves(CommandBatch batch) =>
         batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
-        && (freshness.IsComplete || batch.IsAdministrative);
+        && ((freshness.IsComplete && move.ServesCommitted) || batch.IsAdministrative);
 
     /// <summary>Returns false if the batch needs the leader after all.</summary>
     public bool TryRead(CommandBatch batch, ValueFetch? heads = null)

@@ -73,6 +73,7 @@ internal sealed class EffectExecutor(
         meta?.Release();
         meta?.LeadershipLost();
         parts.Slots.EndLeadership();
+        parts.Moves.EndLeadership();
         parts.Events.EndLeadership();
         parts.Waiters.EndLeadership();
         context.Journal.Info("no longer leads (term {Term}): {Cause}; {Batches} batches were waiting",
@@ -196,6 +197,7 @@ internal sealed class EffectExecutor(
     private void CommitAdvanced(Lsn commit, long now)
     {
         _store.AdvanceCommit(commit);
+        parts.Moves.CommitAdvanced();
         parts.Events.CommitAdvanced(commit);
         parts.Waiting.CommitAdvanced(commit);
         parts.Executor.CommitAdvanced();
@@ -240,6 +242,7 @@ internal sealed class EffectExecutor(
         context.Journal.Info("leads in term {Term} from LSN {LastLsn} on", term.Value, _store.LastLsn.Value);
         context.Cell.Counters.Elected();
         _leadership.Begin(term, now);
+        parts.Moves.BeginLeading(now);
         parts.Registry.BeginLeading();
         parts.Slots.BeginLeading(now);
         parts.Placement.Review(now);

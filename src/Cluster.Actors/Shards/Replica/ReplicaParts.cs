@@ -14,6 +14,7 @@ internal sealed class ReplicaParts
         Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
         Throttle = new WriteThrottle(context, options.WalKeepBytes);
         var gate = new DataGate(store, shard, services.Directory.Shares);
+        MoveGate = new MoveGate(shard, store, services.Router);
         var evaluator = new CommandEvaluator(
             store, services.Hybrid, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
         {
@@ -22,6 +23,7 @@ internal sealed class ReplicaParts
             MayWrite = Throttle.MayWrite,
             BurstBytes = services.Settings.BacklogBytesMin,
             Router = services.Router,
+            Move = MoveGate,
             StepsMax = services.Settings.ActorStepsMax,
             AllowsPages = services.AllowsPages,
             AllowsEndBuffers = services.AllowsEndBuffers,
@@ -36,7 +38,7 @@ internal sealed class ReplicaParts
         Bookmarks = new Bookmarks(shard, store);
         Readers = new RecordReaders(context);
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
-        DirectReads = new DirectReadGate(context, services, Freshness);
+        DirectReads = new DirectReadGate(context, services, Freshness, MoveGate);
         Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
         Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
         Status = new StatusPublisher(context, Registry, Resync, services.Directory);
@@ -63,12 +65,13 @@ internal sealed class ReplicaParts
         Meter = new ResyncMeter(context, Source, Throttle, services.Transfers.Throttle);
         Policies = new PolicyCheck(context);
         ColdReads = new ColdReads(context, Waiting);
-        Executor = new BatchExecutor(context, evaluator, Waiting, ColdReads, Throttle, Policies, largeRecords);
-        Reads = new LocalReads(context, evaluator, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking);
+        Executor = new BatchExecutor(context, evaluator, Waiting, ColdReads, Throttle, Policies, largeRecords, MoveGate);
+        Reads = new LocalReads(context, evaluator, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking, MoveGate);
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
         Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
-        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked);
+        Moves = new MoveKeeper(context, MoveGate, Waiting, Executor, proxy.Blocked);
+        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked, Moves);
         Waiters = new WaitLeadership(context, services.Hybrid, proxy.Blocked, evaluator.Watched, Executor);
         Intake = new CommandIntake(context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking);
     }
@@ -144,6 +147,10 @@ internal sealed class ReplicaParts
     public WaitLeadership Waiters { get; }
 
     public CommandIntake Intake { get; }
+
+    public MoveGate MoveGate { get; }
+
+    public MoveKeeper Moves { get; }
 
     public static ReplicaCore StartCore(ShardServices services, LocalShard local, long now)
     {

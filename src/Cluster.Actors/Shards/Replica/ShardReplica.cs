@@ -70,12 +70,12 @@ internal sealed class ShardReplica
             if (_leadership.CanAppend) due = Math.Min(due, Math.Min(parts.TimeRecords.DueAt, parts.Clock.DueAt));
             if (MaySweep) due = Min(due, parts.Sweep.DueAt, parts.Pages.DueAt, parts.Fields.DueAt);
             if (MaySweep) due = Math.Min(due, parts.Evictor.DueAt);
-            if (_leadership.IsLeading) due = Math.Min(due, parts.Placement.DueAt);
+            if (_leadership.IsLeading) due = Math.Min(due, Math.Min(parts.Placement.DueAt, parts.Moves.DueAt));
             return Core.Parked ? due : Math.Min(due, parts.Status.DueAt);
         }
     }
 
-    private bool MaySweep => _leadership.CanAppend && !_parts.Executor.RunsAlone;
+    private bool MaySweep => _leadership.CanAppend && !_parts.Executor.RunsAlone && _parts.MoveGate.Serves;
 
     private bool IsIdle =>
         !_parts.Intake.HasWaiting && !_parts.Executor.HasUnanswered && _parts.ColdReads.Count == 0 && _parts.Source.Count == 0
@@ -309,6 +309,9 @@ internal sealed class ShardReplica
                 _parts.Sweep.ReadDone(read, _leadership.Term, MaySweep);
                 _parts.Evictor.ReadDone(read, MaySweep);
                 break;
+            case MoveRead read:
+                _parts.Moves.ReadDone(read, now);
+                break;
             case MarkerRead read:
                 _parts.Pages.ReadDone(read, now);
                 break;
@@ -418,6 +421,7 @@ internal sealed class ShardReplica
         if (MaySweep) parts.Fields.Run(now);
         if (MaySweep) parts.Sweep.Run(_leadership.Term, now);
         if (MaySweep) parts.Pages.Run(_leadership.Term, now);
+        if (_leadership.IsLeading) parts.Moves.Tick(now);
         parts.Executor.Tick(now);
         parts.Intake.Tick(now);
         if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();

@@ -35,6 +35,8 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     /// <summary>Null while no replica on this node may be read. The shard's actor sets it.</summary>
     internal DirectReader? Reader { get => _reader; set => _reader = value; }
 
+    internal ShardRouter? Router { get; init; }
+
     internal bool HasInterrupted => Volatile.Read(ref _interruptedCount) > 0;
 
     /// <summary>
@@ -46,7 +48,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         if (batch.Owner is null || batch.Count == 0) throw new InvalidOperationException("a batch needs an owner and a command");
         batch.Progress.SubmittedAt = _clock.Now;
         // A rejected batch needs it too: an unknown outcome names its shard.
-        batch.Shard = Shard;
+        (batch.Shard, batch.Router) = (Shard, Router);
         if (!IsServed) return false;
         lock (_gate)
         {

@@ -51,10 +51,27 @@ public sealed class ShardRouter
         {
             if (map == _map || map.Stage < _map?.Stage) return;
             var added = Enumerable.Range(_queues.Length, map.Shards.Length - _queues.Length);
-            _queues = [.. _queues, .. added.Select(shard => new ShardQueue(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time))];
+            _queues = [.. _queues, .. added.Select(NewQueue)];
             _map = map;
         }
 
         MapChanged?.Invoke();
     }
+
+    /// <summary>A seal is final, and the children hold their commands until they are open. So the topology need not be awaited.</summary>
+    internal void NoteSealed(int shard)
+    {
+        if (_map is var map && map.Parents.Contains(shard)) Adopt(map.Finished);
+    }
+
+    /// <summary>Like <see cref="ShardQueue.Submit"/>, for commands that the shard has deferred. They follow their keys.</summary>
+    internal bool Resubmit(int shard, CommandBatch rest)
+    {
+        if (_map.Is(shard, ShardLife.Serving)) return QueueOf(shard).Submit(rest);
+        rest.Shard = shard;
+        new Rerouting(this, rest).Begin(0);
+        return true;
+    }
+
+    private ShardQueue NewQueue(int shard) => new(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time) { Router = this };
 }

@@ -17,9 +17,11 @@ internal sealed class LongReplies
     /// <summary>What a page holds. Longer replies are not kept.</summary>
     public const int BytesMax = KeyOperationFormat.ValueBytesMax - sizeof(long);
 
+    public static readonly PageOwner Owner = new(0, 1);
+
     private BitArray? _current, _previous;
 
-    public static PageKey KeyOf(Lsn lsn) => new(new PageOwner(0, 1), (uint)SlotOf(lsn));
+    public static PageKey KeyOf(Lsn lsn) => new(Owner, (uint)SlotOf(lsn));
 
     public void Add(Lsn lsn) => (_current ??= new BitArray(Slots))[SlotOf(lsn)] = true;
 

@@ -15,14 +15,14 @@ internal static class BookmarkCommands
     public static void Bookmark(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count != 2) router.Fail("ERR wrong number of arguments for 'cluster bookmark'");
-        else if (router.Backend is not { } backend) router.Fail(router.Services.Loading);
+        else if (router.Backend is null) router.Fail(router.Services.Loading);
         else
         {
             var round = router.Round;
             round.BeginParts();
-            for (int shard = 0; shard < backend.Router.Shards; shard++)
+            foreach (int shard in router.Session.WrittenOf(router.Map))
             {
-                if (router.Session.Written?[shard] != true) continue;
+                if (!router.Map.Is(shard, ShardLife.Serving)) continue;
                 int batch = round.NewBatch(shard, readOnly: false, router.Session.Policy);
                 round.AddPart(batch, round.Batch(batch).Add(CommandKind.Bookmark));
             }
@@ -33,7 +33,7 @@ internal static class BookmarkCommands
 
     public static void Wait(CommandRouter router, CommandArguments arguments)
     {
-        if (router.Backend is not { } backend)
+        if (router.Backend is null)
         {
             router.Fail(router.Services.Loading);
             return;
@@ -51,7 +51,7 @@ internal static class BookmarkCommands
         // Validate the whole bookmark before waiting for any part.
         for (var rest = arguments[2]; rest.Length > 0;)
         {
-            if (TryTake(ref rest, out int shard, out _, out _) && shard < backend.Router.Shards) continue;
+            if (TryTake(ref rest, out int shard, out _, out _) && shard < router.Map.Shards.Length) continue;
             router.Fail("ERR expected a bookmark, shard:lsn:term,…, as returned by CLUSTER BOOKMARK");
             return;
         }
@@ -63,6 +63,11 @@ internal static class BookmarkCommands
         for (var rest = arguments[2]; rest.Length > 0;)
         {
             TryTake(ref rest, out int shard, out long lsn, out long term);
+            // A replica of a child serves no read before it has all records of its parents.
+            if (!router.Map.Runs(shard)) continue;
+            // This node does not know of the seal yet, and its replicas of the parents may not either.
+            if (router.Map.Is(shard, ShardLife.Planned))
+                foreach (int parent in router.Map.ParentsOf(shard)) router.Session.WaitsFor(parent, long.MaxValue);
             BinaryPrimitives.WriteInt64LittleEndian(place, lsn);
             BinaryPrimitives.WriteInt64LittleEndian(place[8..], term);
             router.Session.WaitsFor(shard, lsn);

@@ -4,11 +4,9 @@ using Cluster.Actors.Shards;
 namespace Cluster.Node.Resp;
 
 /// <summary>A watched key. The connection's writer sets the token from the WATCH reply. The reader accepts no command until then.</summary>
-internal sealed class WatchedKey(int database, byte[] key, int shard)
+internal sealed class WatchedKey(int database, byte[] key)
 {
     public int Database => database;
-
-    public int Shard => shard;
 
     public byte[] Key => key;
 

@@ -140,7 +140,7 @@ internal sealed partial class CommandRouter
     }
 
     private bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
-        || ((Backend!.Router.Shards == 1 || (OnlyShard is not null && spec.Name != "flushall"))
+        || ((Map.Serving.Length == 1 || (OnlyShard is not null && spec.Name != "flushall"))
             && services.Topology.Level >= FeatureLevels.Collections);
 
     private bool AreOfOneShard(List<int> keys, CommandArguments arguments)

@@ -15,6 +15,7 @@ internal sealed partial class CommandRouter
 
     private bool _hasReplicaReads;
     private bool _hasWrites;
+    private bool _isMapBehind;
 
     /// <summary>No command of the connection is in flight.</summary>
     public void AllAnswered()
@@ -23,9 +24,20 @@ internal sealed partial class CommandRouter
         _hasReplicaReads = _hasWrites = _changesSubscriptions = _hasCommands = false;
     }
 
+    /// <summary>Takes the node's map if no command is in flight. Otherwise the next command waits for that.</summary>
+    private void FollowMap()
+    {
+        var newest = services.Backend?.Router.Map;
+        _isMapBehind = Map is not null && _hasCommands && newest!.Stage != Map.Stage;
+        if (newest == Map || _isMapBehind) return;
+        if (Map is not null) session.FollowWrites(newest!);
+        Map = newest!;
+    }
+
     /// <summary>Called before each command. True if it may run only after everything before it is answered.</summary>
     public bool MustWait(CommandSpec? spec, CommandArguments arguments)
     {
+        if (_isMapBehind) return true;
         // A change of functions does not use the connection's session, so no shard keeps its order.
         if (_hasCommands && arguments.Is(0, "FUNCTION"u8) && FunctionChange.IsOne(arguments)) return true;
         if (MustWaitToBlock(spec, arguments) || MustWaitForSubscriptions(spec)) return true;

@@ -42,7 +42,7 @@ internal sealed partial class CommandRouter
     public bool IsOfTransactionShard(ClientTransaction transaction, ReadOnlySpan<byte> key)
     {
         int shard = ShardOf(key);
-        if (transaction.Watches.Count > 0) return shard == transaction.Watches[0].Shard;
+        if (transaction.Watches.Count > 0) return shard == ShardOf(transaction.Watches[0].Database, transaction.Watches[0].Key);
         return !transaction.IsOpen || shard == (transaction.FirstShard ??= shard);
     }
 

@@ -19,14 +19,14 @@ internal sealed partial class CommandRouter
         if (!TryLevel(FeatureLevels.Collections)) return false;
         long bytes = 0;
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
-        if (_collecting || bytes * Backend!.Router.Shards > 4L * RespLimits.CommandBytesMax)
+        if (_collecting || bytes * Map.Serving.Length > 4L * RespLimits.CommandBytesMax)
         {
             Fail(_collecting ? "ERR Command not allowed inside a transaction"u8 : "ERR the command is too large to go to every shard"u8);
             return false;
         }
 
         _round.BeginParts();
-        for (int shard = 0; shard < Backend.Router.Shards; shard++)
+        foreach (int shard in Map.Serving)
         {
             int batch = BatchFor(shard, read: false);
             _round.AddPart(batch, _round.Batch(batch).AddCall(arguments, writes, _round.Protocol));
@@ -40,14 +40,14 @@ internal sealed partial class CommandRouter
     /// <summary>The database's first shard, or that of a transaction's keys. Invalidates the result of <see cref="KeysOf"/>.</summary>
     private int KeylessShard()
     {
-        if (OnlyShard is not null || !_collecting) return OnlyShard ?? 0;
+        if (OnlyShard is not null || !_collecting) return Map.ShardOf(Database, slot: 0);
         if (_collectedShard != None) return _collectedShard;
         for (int i = 0; i < Transaction!.Count; i++)
         {
             if (KeysOf(Transaction.SpecOf(i), Transaction.ArgumentsOf(i)) is [var key, ..])
-                return Databases.ShardOf(Transaction.DatabaseOf(i), Transaction.ArgumentsOf(i)[key], Backend!.Router.Shards);
+                return ShardOf(Transaction.DatabaseOf(i), Transaction.ArgumentsOf(i)[key]);
         }
 
-        return Transaction.Watches is [var watched, ..] ? watched.Shard : 0;
+        return Transaction.Watches is [var watched, ..] ? ShardOf(watched.Database, watched.Key) : Map.ShardOf(Database, slot: 0);
     }
 }

@@ -10,6 +10,7 @@ internal sealed partial class CommandRouter
 {
     private NamedWrite _named;
     private int _namedBatch = None;
+    private (int Database, int Slot) _namedKey;
 
     /// <summary>Whether CLUSTER SESSION named the current command.</summary>
     public bool IsNamed => _named.IsPresent;
@@ -39,9 +40,11 @@ internal sealed partial class CommandRouter
         EndNamed();
     }
 
+    /// <summary>It may be the retry of a write that a retired shard has applied, so it asks that one first.</summary>
     private int NamedBatch(int shard)
     {
         if (_namedBatch != None) return _namedBatch;
+        if (Map[shard].Keys.Owns(_namedKey.Database, _namedKey.Slot)) shard = Map.OldestShardOf(_namedKey.Database, _namedKey.Slot);
         _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
         _round.Batch(_namedBatch).NameWrite(_named);
         return _namedBatch;

@@ -39,11 +39,14 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// <summary>The shards as they were when the round began: one round never mixes two views.</summary>
     public RespBackend? Backend { get; private set; } = services.Backend;
 
+    /// <summary>It changes only while nothing is in flight, so that no command overtakes one that a sealed shard sends back.</summary>
+    public ShardMap Map { get; private set; } = services.Backend?.Router.Map!;
+
     /// <summary>That of the current command. In a transaction it follows the queued SELECTs.</summary>
     public int Database { get; private set; }
 
     /// <summary>The shard that has the whole database, or null.</summary>
-    public int? OnlyShard => Databases.OnlyShardOf(Database, Backend!.Router.Shards);
+    public int? OnlyShard => Map.OnlyShardOf(Database);
 
     /// <summary>It was selected while the node started, and the feature level does not allow it.</summary>
     private bool IsDatabaseMissing => Database != 0 && Database >= services.Databases;
@@ -53,7 +56,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round = round;
         Backend = services.Backend;
         if (!services.Access.Review(session)) Backend = null;
-        int entries = Backend is null ? 0 : 2 * Backend.Router.Shards;
+        FollowMap();
+        int entries = Backend is null ? 0 : 2 * Map.Shards.Length;
         if (_batchOf.Length == entries) return;
         _batchOf = new int[entries];
         Array.Fill(_batchOf, None);
@@ -162,6 +166,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     public void RunPostponed(CommandArguments arguments, ref RespOutput output)
     {
         (_round, Backend, _collecting) = (ReplyRound.RentNested(output.Protocol), services.Backend, true);
+        FollowMap();
         var spec = CommandTable.Find(arguments[0])!;
         if (session.User.Restrictions?.Check(spec, arguments, _keys, session.Database) is { } denial) Deny(denial, arguments);
         else spec.Handler(this, arguments);
@@ -226,7 +231,13 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round.EndLocal(from);
     }
 
-    public int ShardOf(ReadOnlySpan<byte> key) => Databases.ShardOf(Database, key, Backend!.Router.Shards);
+    public int ShardOf(ReadOnlySpan<byte> key) => ShardOf(Database, key);
+
+    public int ShardOf(int database, ReadOnlySpan<byte> key)
+    {
+        if (IsNamed) _namedKey = (database, HashSlot.Of(key));
+        return Map.ShardOf(database, key);
+    }
 
     /// <summary>Index of the round's batch for the shard; a read of a READONLY connection has its own.</summary>
     public int BatchFor(int shard, bool read)
@@ -251,7 +262,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         }
 
         _hasWrites |= !read;
-        if (!read) session.Writes(shard, Backend!.Router.Shards);
+        if (!read) session.Writes(shard);
         if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
         if (!read && IsNamed) return NamedBatch(shard);
         // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.

@@ -8,8 +8,8 @@ using Cluster.Commands.Scripting;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// FUNCTION LOAD, DELETE, RESTORE and FLUSH. Shard 0 runs the command, which orders all changes. Its libraries are then copied to each
-/// other shard (docs/design/scripts.md#changing-functions).
+/// FUNCTION LOAD, DELETE, RESTORE and FLUSH. The first shard of database 0 runs the command, which orders all changes. Its libraries are
+/// then copied to each other shard (docs/design/scripts.md#changing-functions).
 /// Invariant: a copy is stored only if it was read after the shard's previous copy was stored. So no shard goes back to older libraries.
 /// </summary>
 internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
@@ -19,6 +19,8 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
 
     /// <summary>An attempt fails when that of another change succeeds, so about this many clients may change functions at once.</summary>
     private const int AttemptsMax = 1000;
+
+    private int Origin => shards.Map.ShardOf(0, slot: 0);
 
     public static bool IsOne(CommandArguments function) => function.Count > 1
         && (function.Is(1, "LOAD"u8) || function.Is(1, "DELETE"u8) || function.Is(1, "FLUSH"u8) || function.Is(1, "RESTORE"u8));
@@ -33,7 +35,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
         }
 
         var (shards, session, command) = (router.Backend!.Router, router.Session, CommandBatch.Rent());
-        for (int shard = 0; shard < shards.Shards; shard++) session.Writes(shard, shards.Shards);
+        foreach (int shard in router.Map.Serving) session.Writes(shard);
         command.AddCall(arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
         var change = new FunctionChange(shards, session.Policy.WaitsForCommit ? session.Policy : WritePolicy.Quorum);
@@ -43,14 +45,21 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
     /// <summary>An error such as "already exists" is followed by the copies too. So repeating an interrupted change completes it.</summary>
     private async Task<byte[]> RunAsync(CommandBatch command)
     {
-        var reply = await AskAsync(0, command, new ConnectionSession()).ConfigureAwait(false);
+        var reply = await AskAsync(Origin, command, new ConnectionSession()).ConfigureAwait(false);
         if (reply.IsRefused) return reply.Resp;
         string? failure = null;
-        await Parallel.ForAsync(1, shards.Shards, Copies, async (shard, _) =>
+        // A copy to a shard that is sealed meanwhile reaches only one of its children.
+        for (ShardMap? copied = null; copied?.Stage != shards.Map.Stage;)
         {
-            if (await CopyAsync(shard).ConfigureAwait(false) is { } cause)
-                failure = $"UNKNOWN outcome unknown, shard={shard} term=? lsn=? (it may lack the change, so repeat the command: {cause})";
-        }).ConfigureAwait(false);
+            (copied, failure) = (shards.Map, null);
+            await Parallel.ForEachAsync(copied.Serving.Remove(copied.ShardOf(0, slot: 0)), Copies, async (shard, _) =>
+            {
+                if (await CopyAsync(shard).ConfigureAwait(false) is { } cause)
+                    failure = $"UNKNOWN outcome unknown, shard={shard} term=? lsn=? "
+                        + $"(it may lack the change, so repeat the command: {cause})";
+            }).ConfigureAwait(false);
+        }
+
         return failure is null ? reply.Resp : ErrorOf(Encoding.UTF8.GetBytes(failure));
     }
 
@@ -64,7 +73,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
             watch.Add(CommandKind.Watch, ScriptCommands.CopyGuard);
             var token = await AskAsync(shard, watch, session).ConfigureAwait(false);
             if (token.Error is not null) return token.Error;
-            var dump = await AskAsync(0, Function(writes: false, [.. "DUMP"u8]), session).ConfigureAwait(false);
+            var dump = await AskAsync(Origin, Function(writes: false, [.. "DUMP"u8]), session).ConfigureAwait(false);
             if (dump.Error is not null) return dump.Error;
 
             byte[] payload = dump.Bytes[(dump.Bytes.AsSpan().IndexOf((byte)'\n') + 1)..^2];

@@ -13,7 +13,8 @@ internal static class ScanCommand
     {
         if (router.TryCollect(WholeShardCommands.Scan, arguments)) return;
         var error = KeyScan.Parse(arguments, out var scan);
-        if (ScanCursor.Of(scan.Cursor).Shard >= router.Backend!.Router.Shards) error = KeyScan.InvalidCursor;
+        var given = ScanCursor.Of(scan.Cursor, router.Map.Shards.Length);
+        if (given.Shard >= router.Map.Shards.Length) error = KeyScan.InvalidCursor;
         if (!error.IsEmpty)
         {
             router.Fail(error);
@@ -31,7 +32,7 @@ internal static class ScanCommand
         }
 
         int pattern = scan.PatternAt;
-        var (cursor, afterShard) = route.From(ScanCursor.Of(scan.Cursor));
+        var (cursor, afterShard) = route.From(given);
         int batch = router.BatchFor(cursor.Shard, read: true);
         var only = pattern == 0 || arguments[pattern] is [(byte)'*'] ? default : arguments[pattern];
         router.Round.ArgumentBytes += only.Length;

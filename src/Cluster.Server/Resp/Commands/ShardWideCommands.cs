@@ -12,7 +12,8 @@ internal static class ShardWideCommands
     {
         if (router.TryCollect(WholeShardCommands.Size, arguments)) return;
         PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.CountsPerNode);
-        router.Round.EndSum();
+        if (router.Session.CountsPerNode) router.Round.EndSum();
+        else router.Round.EndCount();
     }
 
     /// <summary>FLUSHALL and FLUSHDB write one record per shard whatever its size, so ASYNC and SYNC are the same.</summary>
@@ -60,7 +61,7 @@ internal static class ShardWideCommands
         if (router.TryCollect(WholeShardCommands.RandomKey, arguments) || !router.TryLevel(FeatureLevels.Collections)) return;
         var round = router.Round;
         round.BeginParts();
-        for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
+        foreach (int shard in router.Map.Serving)
         {
             if (!HasDatabase(router, shard)) continue;
             int batch = router.BatchFor(shard, read: true);
@@ -72,14 +73,14 @@ internal static class ShardWideCommands
         round.EndRandomKey();
     }
 
-    private static bool HasDatabase(CommandRouter router, int shard) => (router.OnlyShard ?? shard) == shard;
+    private static bool HasDatabase(CommandRouter router, int shard) => router.Map[shard].Keys.Has(router.Database);
 
     private static void PerShard(CommandRouter router, CommandKind kind, bool read, bool onlyLed, CommandFlags flags = CommandFlags.None)
     {
         bool isForAll = kind == CommandKind.FlushAll && flags != CommandFlags.OneDatabase;
         var round = router.Round;
         round.BeginParts();
-        for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
+        foreach (int shard in router.Map.Serving)
         {
             if ((onlyLed && !router.Leads(shard)) || !(isForAll || HasDatabase(router, shard))) continue;
             int batch = router.BatchFor(shard, read);

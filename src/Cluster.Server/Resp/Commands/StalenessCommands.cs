@@ -13,7 +13,7 @@ internal static class StalenessCommands
 
     public static void Staleness(CommandRouter router, CommandArguments arguments)
     {
-        if (router.Backend is not { } backend)
+        if (router.Backend is null)
         {
             router.Fail(router.Services.Loading);
             return;
@@ -25,11 +25,9 @@ internal static class StalenessCommands
             return;
         }
 
-        int first = arguments.Count == 3 ? router.ShardOf(arguments[2]) : 0;
-        int end = arguments.Count == 3 ? first + 1 : backend.Router.Shards;
         var round = router.Round;
         round.BeginParts();
-        for (int shard = first; shard < end; shard++)
+        foreach (int shard in arguments.Count == 3 ? [router.ShardOf(arguments[2])] : router.Map.Serving)
         {
             int batch = round.NewBatch(shard, readOnly: true, router.Session.Policy);
             round.AddPart(batch, round.Batch(batch).Add(CommandKind.Staleness));

@@ -65,9 +65,9 @@ internal static class TransactionCommands
         round.BeginParts();
         for (int i = 1; i < arguments.Count; i++)
         {
-            var watched = new WatchedKey(router.Database, arguments[i].ToArray(), router.ShardOf(arguments[i]));
+            var watched = new WatchedKey(router.Database, arguments[i].ToArray());
             transaction.Watch(watched);
-            int batch = router.BatchFor(watched.Shard, read: false);
+            int batch = router.BatchFor(router.ShardOf(arguments[i]), read: false);
             round.ArgumentBytes += watched.Key.Length;
             round.AddPart(batch, round.Batch(batch).Add(CommandKind.Watch, watched.Key));
             round.AddWatch(watched);
@@ -114,7 +114,7 @@ internal static class TransactionCommands
 
         foreach (var watched in transaction.Watches)
         {
-            int other = watched.Shard;
+            int other = router.ShardOf(watched.Database, watched.Key);
             if (shard < 0) shard = other;
             isOneShard &= shard == other;
         }

@@ -47,9 +47,8 @@ internal static class WaitCommands
         Span<byte> value = stackalloc byte[2 * sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(value, replicas);
         round.BeginParts();
-        for (int shard = 0; shard < router.Backend!.Router.Shards; shard++)
+        foreach (int shard in session.WrittenOf(router.Map).DefaultIfEmpty(router.Map.Serving[0]))
         {
-            if (!(session.Written?[shard] ?? shard == 0)) continue;
             BinaryPrimitives.WriteInt64LittleEndian(value[sizeof(long)..], session.TakeUnconfirmedTerm(shard));
             int batch = round.NewBatch(shard, readOnly: false, session.Policy);
             round.AddPart(batch, round.Batch(batch).Add(CommandKind.CountReplicas, value: value));

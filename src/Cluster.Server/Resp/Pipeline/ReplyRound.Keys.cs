@@ -47,7 +47,7 @@ internal sealed partial class ReplyRound
     {
         var found = new FoundKeys(this);
         long began = Stopwatch.GetTimestamp();
-        foreach (int shard in listing.Shards)
+        for (var shards = new Queue<int>(listing.Shards); shards.TryDequeue(out int shard);)
         {
             found.BeginShard();
             for (ScanCursor? cursor = default(ScanCursor); cursor is not null && found.Error is null && !sink.IsClosed;)
@@ -55,12 +55,16 @@ internal sealed partial class ReplyRound
                 var batch = CommandBatch.Rent();
                 (batch.Owner, batch.Database) = (this, listing.Database);
                 batch.AddScan(cursor.Value, KeysPerScan, listing.Pattern is [(byte)'*'] ? default : listing.Pattern);
-                _pending = 1;
-                if (!_router!.QueueOf(shard).Submit(batch)) Refuse(batch, ShardQueue.FullError);
-                while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
+                await RunAloneAsync(shard, batch).ConfigureAwait(false);
                 cursor = found.Add(batch, cursor.Value, listing);
                 Free(batch);
                 batch.Release();
+                if (_router!.Map is var map && !map.Is(shard, ShardLife.Serving))
+                {
+                    // A child may have keys of a parent that is listed already.
+                    (found, cursor, shards) = (new FoundKeys(this), null, new(ShardsOf(map, listing.Database, listing.Slot)));
+                }
+
                 if (cursor is not null && Stopwatch.GetElapsedTime(began) > listing.TimeMax)
                     found.Error ??= "ERR there are too many keys for KEYS: use SCAN"u8.ToArray();
             }
@@ -74,6 +78,38 @@ internal sealed partial class ReplyRound
         output.Flush();
         for (int i = 0; found.Error is null && i < found.Chunks.Count && !sink.IsClosed; i++)
             await sink.WriteAsync(found.Chunks[i]).ConfigureAwait(false);
+    }
+
+    /// <summary>A child may have keys of one parent that has counted them, and of one that has not.</summary>
+    private async ValueTask RecountAsync(Plan plan)
+    {
+        var first = PartOf(plan, 0);
+        var (map, counts) = (_router!.Map, _batches[first.Batch]);
+        if (Enumerable.Range(0, plan.Count).All(i => map.Is(_shards[PartOf(plan, i).Batch], ShardLife.Serving))) return;
+        for (int i = 0; i < plan.Count; i++) _batches[PartOf(plan, i).Batch].SetInteger(PartOf(plan, i).Index, 0);
+        foreach (int shard in ShardsOf(map, counts[first.Index].Database, slot: null))
+        {
+            var batch = CommandBatch.Rent();
+            (batch.Owner, batch.Database) = (this, counts[first.Index].Database);
+            batch.Add(CommandKind.Count);
+            await RunAloneAsync(shard, batch).ConfigureAwait(false);
+            bool isCounted = batch.ReplyTo(0).Kind == ReplyKind.Integer;
+            if (isCounted) counts.SetInteger(first.Index, counts.ReplyTo(first.Index).Integer + batch.ReplyTo(0).Integer);
+            else counts.CopyReply(first.Index, batch, 0);
+            Free(batch);
+            batch.Release();
+            if (!isCounted) return;
+        }
+    }
+
+    private static IEnumerable<int> ShardsOf(ShardMap map, int database, int? slot) =>
+        slot is { } only ? [map.ShardOf(database, only)] : map.Serving.Where(shard => map[shard].Keys.Has(database));
+
+    private async ValueTask RunAloneAsync(int shard, CommandBatch batch)
+    {
+        _pending = 1;
+        if (!_router!.Resubmit(shard, batch)) Refuse(batch, ShardQueue.FullError);
+        while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
     }
 
     /// <summary>The elements of a reply to KEYS. They count as memory of the round.</summary>

@@ -32,7 +32,14 @@ internal sealed partial class ReplyRound
             else if (plan.Kind == PlanKind.Keys) await StreamKeysAsync(sink, _listing!).ConfigureAwait(false);
             else
             {
-                for (int i = 0; i < PartsOf(plan); i++) await ResumeAsync(sink, PartOf(plan, i)).ConfigureAwait(false);
+                bool wasDeferred = false;
+                for (int i = 0; i < PartsOf(plan); i++)
+                {
+                    wasDeferred |= _batches[PartOf(plan, i).Batch].IsDeferred(PartOf(plan, i).Index);
+                    await ResumeAsync(sink, PartOf(plan, i)).ConfigureAwait(false);
+                }
+
+                if (plan.Kind == PlanKind.Count && wasDeferred && !sink.IsClosed) await RecountAsync(plan).ConfigureAwait(false);
                 if (sink.IsClosed) return;
                 var output = new RespOutput(sink.Buffer, Protocol);
                 var nested = plan.Kind == PlanKind.Nested ? BeginNested(ref output, plan) : null;
@@ -107,7 +114,7 @@ internal sealed partial class ReplyRound
             Free(batch);
             (_pending, Turn) = (1, null);
             if (attempt == ResumesMax) Refuse(rest, "TRYAGAIN too many large replies are in progress at the shard's node"u8);
-            else if (!_router!.QueueOf(_shards[part.Batch]).Submit(rest)) Refuse(rest, ShardQueue.FullError);
+            else if (!_router!.Resubmit(_shards[part.Batch], rest)) Refuse(rest, ShardQueue.FullError);
             while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
             batch.AdoptReplies(rest);
             rest.Release();

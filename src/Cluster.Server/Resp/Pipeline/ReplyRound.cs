@@ -18,6 +18,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         Local,
         Single,
         Sum,
+        Count,
         Array,
         AllOk,
         AllSame,
@@ -151,6 +152,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public void AddPart(int batch, int index) => _parts.Add(new Part(batch, index));
 
     public void EndSum() => EndParts(PlanKind.Sum);
+
+    /// <summary>The sum of the sizes of all shards of a database.</summary>
+    public void EndCount() => EndParts(PlanKind.Count);
 
     public void EndArray() => EndParts(PlanKind.Array);
 

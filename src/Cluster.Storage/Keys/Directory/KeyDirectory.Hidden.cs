@@ -19,6 +19,9 @@ public sealed partial class KeyDirectory
     /// <summary>The number of pages. Any thread.</summary>
     public long PageCount => _pages?.Count ?? 0;
 
+    /// <summary>Null if there never was one.</summary>
+    internal KeyDirectory? SystemKeys => _system;
+
     /// <summary>Null if there never was a page.</summary>
     internal KeyDirectory? Pages => _pages;
 

@@ -9,7 +9,8 @@ namespace Cluster.Storage.Keys;
 /// <param name="Source">The database that had these keys before the record, or <see cref="DatabaseTable.None"/> after a flush.</param>
 internal readonly record struct DatabaseEntry(int Database, int Space, int Source)
 {
-    private static readonly PageOwner Owner = new(0, 0xDB);
+    public static readonly PageOwner Owner = new(0, 0xDB);
+
     private static readonly PageKey First = KeyOf(0);
     private static readonly KeyHash[] Hashes = [.. Enumerable.Range(0, DatabaseTable.Count).Select(one => PageKey.Hash(KeyOf(one).Span))];
 

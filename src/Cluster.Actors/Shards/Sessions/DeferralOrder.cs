@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
-
-namespace Cluster.Node.Resp;
+namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Keeps a connection's commands in order when some were deferred. A shard defers everything after a deferred command, but a new leader

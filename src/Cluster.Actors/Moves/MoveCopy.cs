@@ -1,0 +1,151 @@
+using System.Buffers;
+using Cluster.Actors.Topology;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Moves;
+
+/// <summary>
+/// One attempt to fill the children, up to the pause of the parents (docs/design/moves.md#the-copy). A crash leaves nothing to resume.
+/// Invariants:
+/// I1 A scanned key is at least as new as the replay's position, and is written before any later record. So the last write of a key wins.
+/// I2 Pages are scanned only after the replay has passed the scan of the heads. A live head that the scan has missed is in those records.
+/// </summary>
+/// <param name="begun">The first parent's mark.</param>
+internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, MoveMark begun)
+{
+    private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes);
+    private readonly Dictionary<int, long> _replayed = [];
+
+    /// <summary>Each child's newest reply to a mark.</summary>
+    private readonly Dictionary<int, MoveReply> _children = [];
+
+    private readonly long _began = client.Time.GetTimestamp();
+    private long _scannedBytes;
+
+    /// <summary>Returns when all parents are paused, and the children have their keys.</summary>
+    public async Task RunAsync()
+    {
+        foreach (int parent in map.Parents) _replayed[parent] = (await MarkAsync(parent, begun).ConfigureAwait(false)).Mark.Sequence;
+        foreach (int child in map.Children) await WipeAsync(child).ConfigureAwait(false);
+        foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
+        await AwaitArchiveAsync().ConfigureAwait(false);
+
+        var pausing = map.Parents.Select(parent => MarkAsync(parent, begun with { Phase = MovePhase.Paused }));
+        var paused = await Task.WhenAll(pausing).ConfigureAwait(false);
+        var rests = await Task.WhenAll(map.Parents.Select(ReadLogAsync)).ConfigureAwait(false);
+        for (int i = 0; i < rests.Length; i++) Take(map.Parents[i], rests[i]);
+        for (int i = 0; i < paused.Length; i++)
+            while (_replayed[map.Parents[i]] < paused[i].Mark.Sequence) await ReplayAsync(map.Parents[i]).ConfigureAwait(false);
+        await WriteAsync().ConfigureAwait(false);
+
+        var (had, have) = (paused.Sum(static parent => parent.Number), _children.Values.Sum(static child => child.Number));
+        if (had != have) throw new MoveRefusedException($"the copy has {have} keys in place of {had}: run `cluster verify`"); // K3
+    }
+
+    private async Task WipeAsync(int child)
+    {
+        _children[child] = await MarkAsync(child, new MoveMark(MovePhase.Filling, begun.Move, begun.Attempt)).ConfigureAwait(false);
+        for (var cursor = new CopyCursor(CopyCursor.SystemKeys); cursor.Directory == CopyCursor.SystemKeys;)
+        {
+            var scan = new MoveRequest(MoveStep.Scan, default, _children[child].Lsn, cursor, settings.PartBytes);
+            var found = await AskAsync(child, scan).ConfigureAwait(false);
+            _sorter.Wipe(child, found.Body.Span);
+            await WriteAsync().ConfigureAwait(false);
+            cursor = found.Cursor;
+        }
+    }
+
+    private async Task ScanAsync(int parent)
+    {
+        for (var cursor = new CopyCursor(0); cursor.Directory < CopyCursor.End;)
+        {
+            var scan = new MoveRequest(MoveStep.Scan, default, _replayed[parent], cursor, settings.PartBytes);
+            var found = await AskAsync(parent, scan).ConfigureAwait(false);
+            _sorter.Add(parent, found.Body.Span, isLog: false);
+            _scannedBytes += found.Body.Length;
+            cursor = found.Cursor;
+            if (found.Body.Length <= sizeof(int) && cursor.Directory != CopyCursor.Pages) continue;
+            await CatchUpAsync().ConfigureAwait(false);
+            while (_replayed[parent] < found.Lsn) await ReplayAsync(parent).ConfigureAwait(false); // I2
+            while (layout().BytesPerSecond is > 0 and var rate && _scannedBytes > rate * client.Time.GetElapsedTime(_began).TotalSeconds)
+                await IdleAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Meanwhile the parents see which commands their clients use.</summary>
+    private async Task AwaitArchiveAsync()
+    {
+        foreach (var (child, copied) in _children.ToArray())
+        {
+            while ((await AskAsync(child, new MoveRequest(MoveStep.AskArchive, default, copied.Lsn)).ConfigureAwait(false)).Number == 0)
+                await IdleAsync().ConfigureAwait(false);
+        }
+
+        while (client.Time.GetElapsedTime(_began) < settings.Observation) await IdleAsync().ConfigureAwait(false);
+        await CatchUpAsync().ConfigureAwait(false);
+    }
+
+    private async Task IdleAsync()
+    {
+        await client.PauseAsync(settings.IdlePause).ConfigureAwait(false);
+        await CatchUpAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Until each parent has had less than one reply to give. A parent holds its writers while it has many.</summary>
+    private async Task CatchUpAsync()
+    {
+        foreach (int parent in map.Parents)
+            while (await ReplayAsync(parent).ConfigureAwait(false)) await WriteAsync().ConfigureAwait(false);
+        await WriteAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Returns whether the reply was full.</summary>
+    private async Task<bool> ReplayAsync(int parent)
+    {
+        var read = await ReadLogAsync(parent).ConfigureAwait(false);
+        Take(parent, read);
+        return read.Body.Length >= settings.PartBytes;
+    }
+
+    private Task<MoveReply> ReadLogAsync(int parent) =>
+        AskAsync(parent, new MoveRequest(MoveStep.ReadLog, default, _replayed[parent], default, settings.PartBytes));
+
+    private void Take(int parent, MoveReply read)
+    {
+        _sorter.Add(parent, read.Body.Span, isLog: true);
+        _replayed[parent] = read.Number;
+    }
+
+    private async Task WriteAsync()
+    {
+        var taken = _sorter.Take();
+        var replies = await Task.WhenAll(taken.Select(of => WriteAsync(of.Child, of.Parts, _children[of.Child]))).ConfigureAwait(false);
+        for (int i = 0; i < taken.Length; i++) _children[taken[i].Child] = replies[i];
+    }
+
+    private async Task<MoveReply> WriteAsync(int child, List<ArrayBufferWriter<byte>> parts, MoveReply last)
+    {
+        foreach (var part in parts)
+            last = await MarkAsync(child, last.Mark with { Sequence = last.Mark.Sequence + 1 }, part.WrittenMemory).ConfigureAwait(false);
+        return last;
+    }
+
+    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, ReadOnlyMemory<byte> body = default)
+    {
+        var reply = await AskAsync(shard, new MoveRequest(MoveStep.Mark, mark, Body: body)).ConfigureAwait(false);
+        bool isTaken = (reply.Mark.Phase, reply.Mark.Move, reply.Mark.Attempt) == (mark.Phase, mark.Move, mark.Attempt)
+            && (mark.Phase != MovePhase.Filling || reply.Mark.Sequence == mark.Sequence);
+        return isTaken ? reply : throw new CopyBrokenException($"shard {shard} is in another attempt");
+    }
+
+    private async Task<MoveReply> AskAsync(int shard, MoveRequest request)
+    {
+        var reply = await client.AskAsync(shard, request, ThrowIfCancelled).ConfigureAwait(false);
+        return reply.Objection.Length > 0 && !layout().IsForced ? throw new MoveRefusedException(MoveDriver.Objecting(reply.Objection)) : reply;
+    }
+
+    private void ThrowIfCancelled()
+    {
+        if (layout().Cancellation is { Length: > 0 } reason) throw new MoveRefusedException(reason);
+    }
+}

@@ -1,0 +1,107 @@
+using System.Buffers.Binary;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Actors.Wire;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Moves;
+
+/// <param name="PartBytes">The size of one read from a parent, and of one record of a child.</param>
+/// <param name="Observation">An attempt lasts at least this long, so that it sees the commands that it would break.</param>
+/// <param name="IdlePause">Between two replays while the driver waits.</param>
+internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause)
+{
+    public static MoveSettings Default { get; } = new(512 << 10, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
+}
+
+/// <summary>
+/// Takes one move to its end, from whatever state an earlier driver has left (docs/design/moves.md). It keeps no state of its own: the
+/// first parent's mark is the decision. Two drivers at once only delay each other.
+/// </summary>
+/// <param name="map">With the move under way.</param>
+/// <param name="layout">The newest one of this move. Thread-safe.</param>
+internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, IShardJournal journal)
+{
+    private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromMilliseconds(200);
+
+    public static string Objecting(string what) => $"{what}, and would get an error after the move: give such keys a common {{tag}}, "
+        + "or use --force";
+
+    /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
+    public async Task<string?> RunAsync()
+    {
+        string reason = "it was cancelled before its driver changed";
+        var first = await MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
+        while (first.Mark is { Phase: MovePhase.Moving or MovePhase.Paused } begun && begun.Move == map.Moves)
+        {
+            var next = begun with { Phase = MovePhase.Sealed };
+            try
+            {
+                await new MoveCopy(client, map, layout, settings, begun with { Phase = MovePhase.Moving }).RunAsync().ConfigureAwait(false);
+            }
+            catch (CopyBrokenException broken)
+            {
+                journal.Info("move {Move} begins its copy again: {Cause}", map.Moves, broken.Message);
+                next = new MoveMark(MovePhase.Moving, map.Moves);
+            }
+            catch (MoveRefusedException refused)
+            {
+                (next, reason) = (begun with { Phase = MovePhase.Open }, refused.Message);
+            }
+
+            first = await MarkAsync(map.Parents[0], next).ConfigureAwait(false);
+            if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
+            // The seal was fenced, or the copy broke. Paused parents must not wait for the pause between attempts.
+            if (next.Phase != MovePhase.Moving) first = await MarkAsync(map.Parents[0], new(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
+            if (first.Mark.Phase != MovePhase.Moving) continue;
+            await MarkAllAsync(map.Parents, first.Mark).ConfigureAwait(false);
+            await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
+        }
+
+        if (first.Mark.Move != map.Moves) throw new OperationCanceledException(); // A later move has begun, so this one is over.
+        var parents = await Task.WhenAll(map.Parents.Skip(1).Select(parent => MarkAsync(parent, first.Mark))).ConfigureAwait(false);
+        if (first.Mark.Phase != MovePhase.Sealed) return layout().Cancellation is { Length: > 0 } ordered ? ordered : reason;
+        await OpenChildrenAsync([first, .. parents]).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>No child serves before all are ready, so that a restore never needs half a parent.</summary>
+    private async Task OpenChildrenAsync(MoveReply[] parents)
+    {
+        var decided = parents[0].Mark;
+        Invariant.Check(Array.TrueForAll(parents, static parent => parent.Mark.Phase == MovePhase.Sealed), "K1: all parents are sealed");
+        long horizon = parents.Max(static parent => BinaryPrimitives.ReadInt64LittleEndian(parent.Body.Span));
+        var ready = new MoveMark(MovePhase.Ready, decided.Move, decided.Attempt, Horizon: horizon);
+        var children = await Task.WhenAll(map.Children.Select(child => MarkAsync(child, ready, SlotsFor(child)))).ConfigureAwait(false);
+        Invariant.Check(Array.TrueForAll(children, static child => child.Mark.Phase is not (MovePhase.None or MovePhase.Filling)),
+            "K3: all children have the sealed copy");
+        await MarkAllAsync(map.Children, ready with { Phase = MovePhase.Open }).ConfigureAwait(false);
+
+        byte[] SlotsFor(int child)
+        {
+            using var to = new WireWriter();
+            foreach (int parent in map.ParentsOf(child)) to.Bytes(parents[map.Parents.IndexOf(parent)].Body.Span[sizeof(long)..]);
+            return to.ToArray();
+        }
+    }
+
+    private Task<MoveReply[]> MarkAllAsync(IEnumerable<int> shards, MoveMark mark) => Task.WhenAll(shards.Select(shard => MarkAsync(shard, mark)));
+
+    /// <summary>Waits out a full disk too: there is no other way to end the move.</summary>
+    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, byte[]? body = null)
+    {
+        for (bool isLogged = false; ; isLogged = true)
+        {
+            try
+            {
+                return await client.AskAsync(shard, new MoveRequest(MoveStep.Mark, mark, Body: body)).ConfigureAwait(false);
+            }
+            catch (MoveRefusedException refused)
+            {
+                if (!isLogged) journal.Warning("move {Move} waits: {Cause}", map.Moves, refused.Message);
+                await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Sessions;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// What a shard's phase allows its clients (docs/design/moves.md). Owned by the shard's actor.
+/// Invariant K2: from the append of a pause on, the leader evaluates nothing. It sends commands away only once the seal is committed.
+/// </summary>
+internal sealed class MoveGate
+{
+    private readonly ShardStore _store;
+    private readonly ShardRouter _router;
+    private readonly KeyHash _mark;
+    private readonly int _shard;
+
+    public MoveGate(int shard, ShardStore store, ShardRouter router)
+    {
+        (_shard, _store, _router, _mark) = (shard, store, router, store.HashOf(MoveMark.Key));
+        BornIn = shard == ShardId.Meta ? 0 : router.Map[shard].BornIn;
+        CommitAdvanced();
+    }
+
+    public int BornIn { get; }
+
+    /// <summary>With pending records. Only while this replica leads.</summary>
+    public MovePhase Phase { get; private set; }
+
+    public MovePhase Committed { get; private set; }
+
+    /// <summary>The newest mark. Null until this leader has read it.</summary>
+    public MoveMark? Mark { get; set; }
+
+    /// <summary>The replay is far behind. Writes wait until it has caught up.</summary>
+    public bool HoldsWrites { get; set; }
+
+    /// <summary>The first command of this leadership that would fail after the move, or empty.</summary>
+    public string Objection { get; private set; } = "";
+
+    public bool Serves => IsServing(Phase);
+
+    public bool ServesCommitted => IsServing(Committed);
+
+    public bool IsSealed => Committed == MovePhase.Sealed;
+
+    /// <summary>Tells apart the watches of different shards, whose terms and LSNs may be equal. 0 in a shard of the first topology.</summary>
+    public long WatchTag => BornIn == 0 ? 0 : (_shard + 1L) << WatchToken.TagShift;
+
+    public KeyLookup Find() => _store.Find(_mark);
+
+    /// <summary>A named write needs the horizon.</summary>
+    public bool Holds(CommandBatch batch) =>
+        !(Serves || IsSealed) || (batch.IsExplicit && BornIn > 0 && Mark is null) || (HoldsWrites && batch.HasWrite);
+
+    /// <summary>Answers a named write whose session is older than this shard, or began after its seal.</summary>
+    public bool TryAnswerNamed(CommandBatch batch)
+    {
+        if (!batch.IsExplicit) return false;
+        long birth = SessionId.BirthOf(batch.Stamp.Id);
+        if (BornIn > 0 && birth <= Mark!.Value.Horizon)
+        {
+            for (int i = 0; i < batch.Count; i++) batch.SetError(i, ShardErrors.SessionOfParent);
+            return true;
+        }
+
+        if (!IsSealed || birth <= _store.Sessions.Committed.NewestBirth) return false;
+        batch.MoveFrom(0);
+        return true;
+    }
+
+    public void BeginLeading()
+    {
+        (Phase, HoldsWrites, Objection) = (MoveMark.PhaseOf(Find()), false, "");
+        Mark = Phase == MovePhase.None ? default(MoveMark) : null;
+    }
+
+    public void Appended(MoveMark mark)
+    {
+        (Phase, Mark, HoldsWrites) = (mark.Phase, mark, false);
+        if (mark.Phase == MovePhase.Moving) Objection = "";
+    }
+
+    public void CommitAdvanced() => Committed = MoveMark.PhaseOf(_store.FindCommitted(_mark));
+
+    /// <summary>Looks for commands whose keys the move would part.</summary>
+    public void Review(CommandBatch batch)
+    {
+        if (MapToReview() is not { } map) return;
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
+            if (CommandHome.Of(batch, i, map, _shard) == CommandHome.Several && CommandHome.NameOf(batch, i) is { } name)
+                Objection = $"a client has sent {name} with keys that would be in different shards";
+        }
+    }
+
+    /// <summary>A script uses that key, which it may not have declared.</summary>
+    public void ReviewScript(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name)
+    {
+        if (MapToReview() is not { } map || CommandHome.NameOf(batch, index) is null) return;
+        if (CommandHome.Of(batch, index, map, _shard) != map.ShardOf(database, name))
+            Objection = "a script has used a key that would be in another shard than the script";
+    }
+
+    private ShardMap? MapToReview() =>
+        Phase == MovePhase.Moving && Objection.Length == 0 && _router.Map is var map && map.Parents.Contains(_shard) ? map.Finished : null;
+
+    private bool IsServing(MovePhase phase) => phase is MovePhase.Moving or MovePhase.Open || (phase == MovePhase.None && BornIn == 0);
+}

@@ -1,0 +1,200 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.Moves;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Wire;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>Serves a move's driver on a shard's leader. A mark is confirmed only once it is committed. All else here is volatile.</summary>
+internal sealed class MoveKeeper(
+    ReplicaContext context, MoveGate gate, WaitingBatches waiting, BatchExecutor executor, BlockedClients blocked)
+{
+    /// <summary>Writes wait while the replay is this many of its replies behind, unless the driver is silent for so long.</summary>
+    private const int RepliesBehindMax = 4;
+
+    private const long SilenceMicros = 200_000, RetryMicros = 100_000;
+
+    /// <summary>A repair of damage has these tries.</summary>
+    private const int FailuresMax = 200;
+
+    private readonly ShardStore _store = context.Store;
+    private readonly MemoryGate _memory = new(context.Store, context.Cell);
+    private readonly Dictionary<MoveRead, CommandBatch?> _reads = [];
+    private readonly List<KeyOperation> _operations = [];
+    private int _failures;
+
+    private static ReadOnlySpan<byte> NotNow => "TRYAGAIN the shard cannot serve the move right now"u8;
+
+    public long DueAt { get; private set; } = long.MaxValue;
+
+    public void BeginLeading(long now)
+    {
+        gate.BeginLeading();
+        Tick(now);
+    }
+
+    public void EndLeadership()
+    {
+        foreach (var batch in _reads.Values) batch?.Reject(ShardErrors.LeaderChanged);
+        _reads.Clear();
+        DueAt = long.MaxValue;
+    }
+
+    public void Tick(long now)
+    {
+        if (now >= DueAt) (gate.HoldsWrites, DueAt) = (false, long.MaxValue);
+        if (gate.Mark is not null || _reads.Count > 0) return;
+        if (!TryStart(MoveRead.OfMark(_store, gate.Find().Location, context.Mailbox), batch: null)) DueAt = now + RetryMicros;
+    }
+
+    public void CommitAdvanced()
+    {
+        var before = gate.Committed;
+        gate.CommitAdvanced();
+        if (!gate.IsSealed || !context.Leadership.IsLeading) return;
+        if (gate.Mark is { } mark) context.Cell.SealedAt = mark.Sequence;
+        if (before != MovePhase.Sealed) blocked.Lines?.WakeAll();
+    }
+
+    public void Execute(CommandBatch batch, long now)
+    {
+        var request = MoveRequest.Of(batch);
+        if (gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn)
+        {
+            batch.Reject(NotNow);
+        }
+        else if (request.Step == MoveStep.Mark)
+        {
+            Take(batch, request, mark, now);
+        }
+        else if (request.Step == MoveStep.AskArchive)
+        {
+            new MoveReply(mark, 0, CopyArchive.Has(_store, context.Cell, context.Settings, new Lsn(request.Lsn)) ? 1 : 0).SetIn(batch);
+            batch.Complete();
+        }
+        else if (!TryStart(MoveRead.Of(_store, request, context.Mailbox), batch))
+        {
+            batch.Reject(ShardErrors.ReadersBusy);
+        }
+    }
+
+    public void ReadDone(MoveRead read, long now)
+    {
+        if (!_reads.Remove(read, out var batch)) return;
+        _failures = read.Failure is null ? 0 : _failures + 1;
+        if (read.Failure is not null && _failures == 1) context.Journal.Error(read.Failure, "reading for a move has failed");
+        if (batch is not null) Reply(batch, read, now);
+        else if (read.Failure is not null) DueAt = now + RetryMicros;
+        else gate.Mark = MoveMark.Read(read.Body.Span);
+        CommitAdvanced();
+        if (executor.HasHeld) context.Mailbox.Post(Wake.Instance);
+    }
+
+    private void Reply(CommandBatch batch, MoveRead read, long now)
+    {
+        if (read.Failure is { } failure)
+        {
+            batch.SetError(0, (_failures < FailuresMax ? "TRYAGAIN " : "ERR ") + failure.Message);
+        }
+        else
+        {
+            long commit = _store.CommitLsn.Value;
+            new MoveReply(gate.Mark!.Value, commit, read.Through, read.Cursor, gate.Objection, read.Body).SetIn(batch);
+            if (read.Request is { Step: MoveStep.ReadLog } asked && gate.Phase == MovePhase.Moving)
+            {
+                gate.HoldsWrites = read.Body.Length >= asked.BytesMax && commit - read.Through > RepliesBehindMax * (read.Through - asked.Lsn);
+                DueAt = gate.HoldsWrites ? now + SilenceMicros : long.MaxValue;
+            }
+        }
+
+        batch.Complete();
+    }
+
+    private bool TryStart(MoveRead read, CommandBatch? batch)
+    {
+        bool isStarted = context.Workers.TryRun(read);
+        if (isStarted) _reads.Add(read, batch);
+        else read.Dispose();
+        return isStarted;
+    }
+
+    private void Take(CommandBatch batch, MoveRequest request, MoveMark mark, long now)
+    {
+        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next && !TryAppend(batch, next, request.Body, now))
+        {
+            batch.Complete();
+            return;
+        }
+
+        long keys = 0;
+        for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
+        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, gate.Phase == MovePhase.Sealed ? Bequest() : default)
+            .SetIn(batch);
+        waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
+    }
+
+    /// <summary>What the children need of a sealed parent. No session and no key changes after the pause.</summary>
+    private byte[] Bequest()
+    {
+        using var to = new WireWriter();
+        to.I64(Math.Max(_store.Sessions.Committed.NewestBirth, gate.Mark!.Value.Horizon));
+        to.Raw(SlotHandover.Export(_store));
+        return to.ToArray();
+    }
+
+    /// <summary>On false the batch has an error. A crash between two of its records leaves the old mark, so the driver asks again.</summary>
+    private bool TryAppend(CommandBatch batch, MoveMark mark, ReadOnlyMemory<byte> body, long now)
+    {
+        var term = context.Leadership.Term;
+        var result = AppendResult.At(Lsn.None);
+        if (mark is { Phase: MovePhase.Filling, Sequence: 0 }) result = _store.AppendFlushKeys(term, context.Stamp(), default);
+        if (mark.Phase == MovePhase.Ready)
+        {
+            List<ReadOnlyMemory<byte>> slots = [];
+            for (var from = new WireReader(body); from.Remaining > 0;) slots.Add(from.Bytes());
+            SlotHandover.Import(_store, term, context.Stamp(), slots);
+            (mark, body) = (mark with { Sequence = _store.LastLsn.Next.Value }, default);
+        }
+
+        byte[] source = SourceOf(body.Span, mark);
+        if (!body.IsEmpty && _memory.RefusalOf(source, CollectionsMarshal.AsSpan(_operations), source.Length) is { } full)
+        {
+            batch.SetError(0, full);
+            return false;
+        }
+
+        if (result.Refusal == AppendRefusal.None)
+            result = _store.AppendKeys(term, context.Stamp(), default, source, CollectionsMarshal.AsSpan(_operations));
+        if (!result.Appended)
+        {
+            batch.SetError(0, ShardErrors.Of(result.Refusal));
+            return false;
+        }
+
+        gate.Appended(mark);
+        if (mark.Phase == MovePhase.Paused) executor.AbandonLongCommand();
+        if (mark.Phase == MovePhase.Open && mark.Move == gate.BornIn) blocked.Lines?.GatherFrom(now);
+        if (mark.Phase != MovePhase.Filling || mark.Sequence == 0)
+            context.Journal.Info("move {Move}: {Phase} at LSN {Lsn}", mark.Move, mark.Phase.ToString().ToLowerInvariant(), result.Lsn.Value);
+        return true;
+    }
+
+    /// <summary>The encoded operations and then the mark. It lists them all.</summary>
+    private byte[] SourceOf(ReadOnlySpan<byte> encoded, MoveMark mark)
+    {
+        byte[] value = mark.ToValue(), source = [.. encoded, .. MoveMark.Key, .. value];
+        _operations.Clear();
+        for (int at = 0; at < encoded.Length;)
+        {
+            if (!KeyOperationView.TryParse(encoded[at..], out var one)) throw new WireFormatException("a move's operation is malformed");
+            at += one.Length;
+            int valueAt = at - one.Value.Length;
+            _operations.Add(new(one.Kind, valueAt - one.Key.Length, one.Key.Length, valueAt, one.Value.Length, one.ExpiresAt, one.Tag));
+        }
+
+        _operations.Add(new(KeyOperationKind.Put, encoded.Length, MoveMark.Key.Length, source.Length - value.Length, value.Length));
+        return source;
+    }
+}

@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Cluster.Actors.Moves;
+using Cluster.Actors.Shards;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Sessions;
+
+namespace Cluster.Simulation.Bugs;
+
+/// <summary>Plants the bugs of moves. Most change a forwarded batch, or the state of a shard's <see cref="MoveGate"/>.</summary>
+internal sealed class MoveBugs(SeamBug bug)
+{
+    private readonly ConditionalWeakTable<object, MoveGate> _gates = [];
+    private readonly Dictionary<ShardQueue, DirectReader> _readers = [];
+
+    public static bool Includes(SeamBug bug) => bug is >= SeamBug.SealBeforeSession and <= SeamBug.SessionOfParentAccepted;
+
+    public void Completing(ClientBatch client, NodeProcess process)
+    {
+        var batch = client.Batch;
+        if (bug == SeamBug.UnknownWriteRerouted && batch is { IsExplicit: false, Blocked: null } && process.Router.Map.IsMoving
+            && batch.ReplyBytes(batch.Count - 1).StartsWith("UNKNOWN "u8))
+            batch.DeferFrom(batch.Count - 1);
+    }
+
+    public void Receiving(SimulatedReplica replica, object message)
+    {
+        if (GateOf(replica) is not { } gate)
+            return;
+        switch (bug, message is ShardInbound { Message: ForwardRequest forward } ? forward.Batch : message)
+        {
+            case (SeamBug.SealBeforeSession, CommandBatch { MayBeAppended: true } batch) when gate.IsSealed:
+                batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1), Sequence = 1 };
+                break;
+            case (SeamBug.DeposedDriverAccepted, CommandBatch batch) when RequestIn(batch) is { Mark.Sequence: > 0 } request:
+                if (gate.Mark is { Phase: MovePhase.Filling } mark && request.Mark.Attempt < mark.Attempt)
+                    gate.Mark = request.Mark with { Sequence = request.Mark.Sequence - 1 };
+                break;
+            case (SeamBug.ChildOpensEarly, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Ready } request:
+                if (gate.Mark is not { Phase: MovePhase.Filling } || replica.Core is not { CanAppend: true } core)
+                    break;
+                foreach (var phase in (MovePhase[])[MovePhase.Ready, MovePhase.Open])
+                {
+                    var (store, early) = (replica.Local.Store, request.Mark with { Phase = phase });
+                    if (store.AppendPut(core.Term, store.Log.LastTimestamp, default, MoveMark.Key, early.ToValue()).Appended)
+                        gate.Appended(early);
+                }
+
+                break;
+            case (SeamBug.WatchOfParentPasses, CommandBatch batch) when gate.BornIn > 0 && batch[0].Kind == CommandKind.Transaction:
+                var watch = Writable(batch.Value(0))[(TransactionReader.HeaderBytes + sizeof(int))..];
+                BinaryPrimitives.WriteInt64LittleEndian(watch, BinaryPrimitives.ReadInt64LittleEndian(watch) | gate.WatchTag);
+                break;
+            case (SeamBug.MarkersDropped or SeamBug.OwnersCollide, MoveRead { Request: not null } read):
+                EditCopy(Writable(PrivateState.BodyOf(read).Span));
+                break;
+        }
+    }
+
+    public void AfterMessage(SimulatedReplica replica)
+    {
+        if (GateOf(replica) is not { } gate || !replica.Core!.IsLeading)
+            return;
+        var queue = replica.Process.Router.QueueOf(replica.Shard.Id);
+        if (bug == SeamBug.SessionOfParentAccepted && gate.Mark is { } mark)
+            gate.Mark = mark with { Horizon = 0 };
+        if ((bug, gate.Phase) is (SeamBug.PauseIgnored, MovePhase.Paused) or (SeamBug.ChildExpiresEarly, MovePhase.Filling))
+            PrivateState.PhaseOf(gate) = MovePhase.Open;
+        if (bug != SeamBug.ReadAfterSeal)
+            return;
+        if (queue.Reader is { } reader)
+            _readers[queue] = reader;
+        else if (gate.IsSealed && _readers.TryGetValue(queue, out reader))
+            (queue.Reader, reader.ConfirmedUntil) = (reader, replica.Core.ConfirmedUntil);
+    }
+
+    private static Span<byte> Writable(ReadOnlySpan<byte> bytes) => MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(bytes), bytes.Length);
+
+    private static MoveRequest? RequestIn(CommandBatch batch) => batch[0].Kind == CommandKind.Move ? MoveRequest.Of(batch) : null;
+
+    private MoveGate? GateOf(SimulatedReplica replica) =>
+        Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;
+
+    /// <summary>A marker gets an owner without a head. Or every owner looks as if an earlier move had made it unique.</summary>
+    private void EditCopy(Span<byte> groups)
+    {
+        while (groups.Length > sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(groups) is >= 0 and var length)
+        {
+            for (var rest = groups.Slice(sizeof(int), length); KeyOperationView.TryParse(rest, out var one); rest = rest[one.Length..])
+            {
+                if (bug == SeamBug.MarkersDropped && PageKey.IsMarker(one.Key))
+                    Writable(one.Key)[15] = 1;
+                else if (bug == SeamBug.OwnersCollide && PageKey.Is(one.Key) && PageOwner.Read(one.Key[8..]).Lsn > 0)
+                    Writable(one.Key)[19] = 0x80;
+                else if (bug == SeamBug.OwnersCollide && KeyTags.HasPages(one.Tag))
+                    Writable(one.Value)[13] = 0x80;
+            }
+
+            groups = groups[(sizeof(int) + length)..];
+        }
+    }
+}

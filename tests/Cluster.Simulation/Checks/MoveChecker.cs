@@ -1,0 +1,120 @@
+using System.Text;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Keys;
+
+namespace Cluster.Simulation.Checks;
+
+/// <summary>K1 to K4, on the committed logs. It replays them by the formats' pages, and shares no code with the copy.</summary>
+internal sealed class MoveChecker(SimulatedWorld world)
+{
+    private readonly Dictionary<int, MoveMark> _marks = [];
+
+    private sealed record Stored(byte[] Value, long ExpiresAt, byte Tag);
+
+    public bool IsSealed(int shard) => _marks.GetValueOrDefault(shard).Phase == MovePhase.Sealed;
+
+    public void Committed(ShardGroup shard, SeenRecord record)
+    {
+        var (map, before) = (world.Moves!.Layout.Map, _marks.GetValueOrDefault(shard.Id).Phase);
+        bool serves = before is MovePhase.Moving or MovePhase.Open || (before == MovePhase.None && map[shard.Id].BornIn == 0);
+        if (record.Mark is not { } mark)
+        {
+            bool isWipe = record.Kind == RecordKind.FlushKeys && before is MovePhase.None or MovePhase.Filling;
+            if (!serves && !isWipe && record.Kind is RecordKind.Keys or RecordKind.FlushKeys)
+                world.Fail($"shard {shard.Id} changes keys in record {record.Lsn}, while it is {before}");
+            return;
+        }
+
+        _marks[shard.Id] = mark;
+        world.Coverage.PausesUndone += before == MovePhase.Paused && mark.Phase != MovePhase.Sealed ? 1 : 0;
+        if (before == MovePhase.Sealed)
+            world.Fail($"shard {shard.Id} becomes {mark.Phase} after its seal");
+        if (mark.Phase == MovePhase.Ready)
+            CheckCopy(map, shard);
+        if (mark.Phase == MovePhase.Open && before == MovePhase.Ready)
+            CheckOpening(map, shard, mark.Move);
+    }
+
+    public void Ended(ShardMap map, bool isFinished)
+    {
+        foreach (int shard in isFinished ? map.Children : map.Parents)
+        {
+            if (_marks.GetValueOrDefault(shard) is not { Phase: MovePhase.Open } mark || mark.Move != map.Moves)
+                world.Fail($"move {map.Moves} ends while shard {shard} does not serve");
+        }
+    }
+
+    private static string TextOf(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
+
+    private void CheckOpening(ShardMap map, ShardGroup child, int move)
+    {
+        for (int other = 0; other < map.Shards.Length; other++)
+        {
+            var phase = _marks.GetValueOrDefault(other).Phase;
+            if (map[other].BornIn == move ? phase is MovePhase.None or MovePhase.Filling : map[other].LeftIn == move && !IsSealed(other))
+                world.Fail($"shard {child.Id} opens while shard {other} is {phase}");
+        }
+    }
+
+    private void CheckCopy(ShardMap map, ShardGroup child)
+    {
+        var expected = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (int parent in map.ParentsOf(child.Id))
+        {
+            if (!IsSealed(parent))
+                world.Fail($"shard {child.Id} is ready before shard {parent} is sealed");
+            foreach (var (database, name, content) in ContentOf(world.Shards[parent]))
+            {
+                if (map[child.Id].Keys.Owns(database, Encoding.Latin1.GetBytes(name)))
+                    expected.Add($"{database}:{name}", content);
+            }
+        }
+
+        foreach (var (database, name, content) in ContentOf(child))
+        {
+            if (!expected.Remove($"{database}:{name}", out string? wanted) || wanted != content)
+                world.Fail($"shard {child.Id} is ready with {(wanted is null ? "a foreign" : "another value of")} key {Hex(name)}");
+            world.Coverage.KeysMoved++;
+        }
+
+        if (expected.Count > 0)
+            world.Fail($"shard {child.Id} is ready without key {Hex(expected.Keys.First())}");
+
+        static string Hex(string name) => Convert.ToHexString(Encoding.Latin1.GetBytes(name));
+    }
+
+    /// <summary>Each key with its pages, in a form that depends neither on owners nor on spaces.</summary>
+    private List<(int Database, string Name, string Content)> ContentOf(ShardGroup shard)
+    {
+        var (log, stored) = (shard.Checker.Committed, new SortedDictionary<string, Stored>(StringComparer.Ordinal));
+        for (var lsn = Lsn.First; lsn <= log.Last.Lsn; lsn = lsn.Next)
+        {
+            if (log[lsn].Kind == RecordKind.FlushKeys)
+                stored.Clear();
+            for (var rest = log[lsn].Operations.AsSpan(); KeyOperationView.TryParse(rest, out var one); rest = rest[one.Length..])
+            {
+                if (one.Kind == KeyOperationKind.Put)
+                    stored[TextOf(one.Key)] = new Stored(one.Value.ToArray(), one.ExpiresAt, one.Tag);
+                else
+                    stored.Remove(TextOf(one.Key));
+            }
+        }
+
+        var pages = stored.Where(static page => PageKey.Is(Encoding.Latin1.GetBytes(page.Key))).ToLookup(static page => page.Key[8..20]);
+        List<(int, string, string)> content = [];
+        foreach (var (text, (value, expiresAt, tag)) in stored)
+        {
+            byte[] key = Encoding.Latin1.GetBytes(text);
+            if (SpaceKeys.IsHidden(key) || log.Last.Spaces.IndexOf(SpaceKeys.SpaceOf(key)) is not (>= 0 and var database))
+                continue;
+            string head = TextOf(value), owner = KeyTags.HasPages(tag) ? head[2..14] : "";
+            var parts = pages[owner].Select(page => $"{page.Key[20..]} {page.Value.ExpiresAt} " + (page.Value.ExpiresAt == 0
+                ? TextOf(page.Value.Value)
+                : $"{log.Last.Spaces.IndexOf(SpaceKeys.SpaceOf(page.Value.Value))} {TextOf(SpaceKeys.NameOf(page.Value.Value))}"));
+            content.Add((database, TextOf(SpaceKeys.NameOf(key)), $"{tag} {expiresAt} {head.Remove(Math.Min(2, head.Length), owner.Length)} {string.Join(' ', parts)}"));
+        }
+
+        return content;
+    }
+}

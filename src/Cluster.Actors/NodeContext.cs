@@ -46,6 +46,9 @@ public sealed class NodeContext
 
     internal SharedConfigEdit? EditSharedConfig { get; init; }
 
+    /// <summary>What a move may take of the disk. It must not block.</summary>
+    internal Func<long> SpareDiskBytes { get; init; } = static () => long.MaxValue;
+
     internal NodeAddresses Addresses { get; } = new();
 
     /// <summary>Where messages for that node go.</summary>
@@ -147,6 +150,9 @@ public sealed record MembershipSettings
 
     /// <summary>The replicas of a node unreachable for this long are re-created elsewhere. Zero means only on request.</summary>
     public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The parents of a finished move run for at least this long.</summary>
+    internal TimeSpan KeepRetired { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum number of concurrent replica moves to or from one node.</summary>
     public int MovesPerNode { get; init; } = 8;

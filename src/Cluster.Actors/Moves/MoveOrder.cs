@@ -7,9 +7,10 @@ namespace Cluster.Actors.Moves;
 internal static class MoveOrder
 {
     /// <summary>All children are open. The topology is to take <see cref="ShardMap.Finished"/>.</summary>
-    public static void AddFinished(CommandBatch batch, int move) => AdminRequest.AddTo(batch, AdminOperation.MoveFinished, Guid.Empty, move);
+    public static void AddFinished(CommandBatch batch, int move) =>
+        AdminRequest.AddTo(batch, AdminOperation.MoveFinished, Guid.Empty, move);
 
     /// <summary>All parents serve again, and the move can never be sealed. The topology is to drop its children.</summary>
     public static void AddCancelled(CommandBatch batch, int move, string reason) =>
-        AdminRequest.AddTo(batch, AdminOperation.MoveCancelled, Guid.Empty, move);
+        AdminRequest.AddTo(batch, AdminOperation.MoveCancelled, Guid.Empty, move, value => value.Text(reason));
 }

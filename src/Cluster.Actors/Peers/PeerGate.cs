@@ -124,7 +124,7 @@ public sealed class PeerGate : UntypedActor
 
         if (hello.ShardCount != _settings.ShardCount && hello.ShardCount != 0 && _settings.ShardCount != 0)
             return (HelloRefusal.ShardCount, $"{_settings.NodeName} has {_settings.ShardCount} shards, not {hello.ShardCount}: "
-                + "the shard count is fixed when a cluster forms; check which cluster this data folder belongs to");
+                + "that counts the shards with which a cluster formed; check which cluster this data folder belongs to");
         if ((hello.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(hello.FromName, _settings.RequiredLevel()) is { } tooOld)
             return (HelloRefusal.Level, tooOld);
         if (_settings.Levels.RefusalOfOlder(_settings.NodeName, hello.RequiredLevel) is { } tooOldHere)

@@ -23,9 +23,15 @@ public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, 
 }
 
 /// <summary>A shard as far as this node knows: its leader in the newest term heard of, and its replicas.</summary>
-public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLsn, ImmutableArray<ReplicaStatus> Replicas);
+public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLsn, ImmutableArray<ReplicaStatus> Replicas)
+{
+    internal ShardLife Life { get; init; }
 
-/// <summary>The cluster at one moment, immutable. <c>Shards</c> is ordered by shard number and starts with shard 0.</summary>
+    /// <summary>Of its live data.</summary>
+    internal long Bytes { get; init; }
+}
+
+/// <summary>The cluster at one moment, immutable. <c>Shards</c> has the data shards that run, in ascending order.</summary>
 public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, ImmutableArray<ShardView> Shards)
 {
     /// <summary>
@@ -37,6 +43,14 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
 
     public PlacementView Placement { get; init; } = PlacementView.Empty;
 
+    /// <summary>Null until the cluster's first move, like <see cref="Move"/>.</summary>
+    internal ShardMap? Map { get; init; }
+
+    internal MoveProgress? Move { get; init; }
+
+    /// <summary>Those that have the keys.</summary>
+    internal IEnumerable<ShardView> Serving => Shards.Where(static shard => shard.Life == ShardLife.Serving);
+
     public static readonly TopologyView Empty = new(0, [], []);
 
     public NodeView? Find(Guid node)
@@ -45,6 +59,8 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
             if (entry.Id == node) return entry;
         return null;
     }
+
+    internal KeyRange KeysOf(ShardView shard) => Map?[shard.Shard].Keys ?? KeyRange.Initial(shard.Shard, Shards.Length);
 
     /// <summary>The node's name, or its id if the topology does not list it.</summary>
     public string NameOf(Guid node) => Find(node)?.Name ?? node.ToString();

@@ -9,7 +9,7 @@ namespace Cluster.Actors.Topology;
 /// Its actual and planned replicas, including the meta shard. If none is known, the number of leaderless shards, since it may hold any of
 /// them.
 /// </param>
-/// <param name="Leaders">The data shards that it leads.</param>
+/// <param name="Leaders">The serving data shards that it leads.</param>
 public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
 {
     /// <summary>Whether it recently reported to this node. Without a majority, <see cref="Away"/> cannot be recorded.</summary>
@@ -29,13 +29,13 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
         int moving = 0;
         int leaderless = 0;
         var leaders = new Dictionary<Guid, int>();
-        for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+        foreach (int shard in content.RunningShards)
         {
             var known = members[shard];
             if (known.Leader is not { } leader || !isHeard(leader)) leaderless++;
             else
             {
-                if (shard != ShardId.Meta) leaders[leader] = leaders.GetValueOrDefault(leader) + 1;
+                if (content.Map.Is(shard, ShardLife.Serving)) leaders[leader] = leaders.GetValueOrDefault(leader) + 1;
                 if (!known.Learners.IsEmpty || !known.Voters.ToHashSet().SetEquals(content.PlacementOf(shard))) moving++;
             }
         }

@@ -12,10 +12,13 @@ public sealed partial class TopologyActor
     private const long AdminRetryMicros = 1_000_000;
 
     private readonly Dictionary<long, PendingAdminRequest> _orders = [];
+    private readonly RetiredShards _retired;
     private Action? _ordersWake;
 
     /// <summary>Starts at a random value, so that a late reply to an earlier actor matches no request.</summary>
     private long _nextOrder = Random.Shared.NextInt64(long.MaxValue / 2);
+
+    private NodeEntry? MetaLeader => _node.Members[ShardId.Meta].Leader is { } leader ? _content.Find(leader) : null;
 
     private sealed class PendingAdminRequest(CommandBatch batch, AdminRequest order, long givenAt)
     {
@@ -29,6 +32,9 @@ public sealed partial class TopologyActor
 
         /// <summary>The leader's last retryable reply, if any.</summary>
         public string? Waits { get; set; }
+
+        /// <summary>Only a wish for a move has to pass the <see cref="MoveGate"/>.</summary>
+        public bool IsAdmitted { get; set; } = order.Wish is null;
     }
 
     private void StartAdminRequests()
@@ -71,15 +77,34 @@ public sealed partial class TopologyActor
                 Answer(given.Batch, given.Waits ?? $"TRYAGAIN the meta shard has no leader: "
                     + $"a majority of {string.Join(", ", _content.MetaVoters.Select(NameOf))} is needed, start those that are down");
             }
-            else if (now - given.SentAt >= AdminRetryMicros)
+            else if (now - given.SentAt >= AdminRetryMicros && (given.IsAdmitted || Admit(given, now)))
             {
                 given.SentAt = now;
                 if (_node.LeadsMeta) OnAdminRequest(given.Order);
-                else if (_node.Members[ShardId.Meta].Leader is { } leader && _content.Find(leader) is { } node)
-                    At(node).Tell(given.Order, Self);
+                else if (MetaLeader is { } node) At(node).Tell(given.Order, Self);
                 else given.SentAt = now - AdminRetryMicros;
             }
         }
+    }
+
+    /// <summary>Returns false if the request is answered, or waits for reports.</summary>
+    private bool Admit(PendingAdminRequest given, long now)
+    {
+        var (error, preview) = MoveGate.Judge(_node, _content, given.Order, now);
+        given.Waits = error.StartsWith("TRYAGAIN", StringComparison.Ordinal) ? error : null;
+        if (given.Waits is not null) return false;
+        if (error.Length == 0 && given.Order.Verb == AdminOperation.BeginMove) return given.IsAdmitted = true;
+        _orders.Remove(given.Order.Number);
+        Answer(given.Batch, error, preview);
+        return false;
+    }
+
+    /// <summary>Nobody waits for the replies. The orders are repeated until the topology shows their effect.</summary>
+    private void DropRetiredShards(long now)
+    {
+        if (_content.Layout is not { } layout || _directory is null) return;
+        foreach (int shard in _retired.Unneeded(layout, _directory, now, _node.Clocks.Hybrid.Now))
+            if (MetaLeader is { } node) At(node).Tell(new AdminRequest(++_nextOrder, AdminOperation.DropShard, Guid.Empty, shard), Self);
     }
 
     private void AskAgain()
@@ -96,6 +121,8 @@ public sealed partial class TopologyActor
             {
                 { Verb: AdminOperation.RaiseLevel } => LevelRules.Begin(content, LevelsOf),
                 { Change: { } change } when _node.EditSharedConfig is { } edit => edit(content, order.Node, change),
+                { Verb: >= AdminOperation.MoveFinished and <= AdminOperation.DropShard and not AdminOperation.PreviewMove } =>
+                    MoveRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Clocks.Hybrid.Now),
                 _ => AdminRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Members),
             },
             error => Reply(asker, order, error));
@@ -132,10 +159,11 @@ public sealed partial class TopologyActor
 
     private string NameOf(Guid node) => _content.Find(node)?.Name ?? node.ToString();
 
-    private static void Answer(CommandBatch batch, string error)
+    private static void Answer(CommandBatch batch, string error, string text = "")
     {
-        if (error.Length == 0) batch.SetOk(0);
-        else batch.SetError(0, Encoding.UTF8.GetBytes(error));
+        if (error.Length > 0) batch.SetError(0, Encoding.UTF8.GetBytes(error));
+        else if (text.Length > 0) batch.SetBulk(0, Encoding.UTF8.GetBytes(text));
+        else batch.SetOk(0);
         batch.Complete();
     }
 

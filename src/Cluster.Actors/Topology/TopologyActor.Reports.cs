@@ -60,7 +60,8 @@ public sealed partial class TopologyActor
 
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
         _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
-        _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory), _node.Shards?.SlotPolicies.Summary);
+        _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory, _node.SpareDiskBytes()),
+        _node.Shards?.SlotPolicies.Summary);
 
     private void OnReport(NodeReport report)
     {
@@ -74,7 +75,7 @@ public sealed partial class TopologyActor
     /// <summary>Reports are the only way for a node without a replica to learn the leader.</summary>
     private void OnMembersChanged(int shard, ShardMembers members)
     {
-        if (members.Leader is { } leader && _node.Shards?.Directory[shard].HasLocalReplica == false)
+        if (members.Leader is { } leader && _node.Shards?.Directory is { } cells && shard < cells.Shards && !cells[shard].HasLocalReplica)
             _peers.ShardActor(shard)?.Tell(new ShardLedElsewhere(leader, members.Term), ActorRefs.NoSender);
     }
 

@@ -56,6 +56,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
         _penalties = new LeaderPenalties(node.Contact.Self.Id, node.Members);
         _sweep = new PlacementSweep(node.Membership);
+        _retired = new RetiredShards(node.Membership.KeepRetired);
         _content = content;
         // A node begins with what is on its disk.
         (_storedLevel, _storedNodes) = (content.RequiredLevel, content.Nodes.Length);
@@ -124,6 +125,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         PeerMemory.Publish(_node, _content, now);
         RetryAdminRequests(now);
         StoreLevel();
+        DropRetiredShards(now);
         // After a local pause, do not mark others unreachable: their reports are queued behind this tick.
         bool wasHeldUp = now - _tickedAt > HeldUpMicros;
         _tickedAt = now;

@@ -62,6 +62,7 @@ internal static class ClusterProgram
         root.Add(SqliteVerb.CreateEmpty());
         root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());
         foreach (var verb in ClusterVerbs.Create()) root.Add(verb);
+        root.Add(ReshardVerb.Create());
         root.Add(VersionVerb.Create());
     }
 

@@ -56,6 +56,8 @@ public sealed record ClusterSettings
     /// <summary>The replicas of a node unreachable for this long are re-created elsewhere. Zero means only on request.</summary>
     public required TimeSpan ReplaceAfter { get; init; }
 
+    internal TimeSpan KeepRetiredShards { get; init; }
+
     public required int MovesPerNode { get; init; }
 
     /// <summary>Zero disables leader balancing.</summary>

@@ -111,6 +111,7 @@ public static class SettingsLoader
             TrustClock = reader.Switch("cluster.trust-clock"),
             MaxClockSkew = reader.Duration("cluster.max-clock-skew", TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)),
             DownAfter = reader.Duration("cluster.down-after", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
+            KeepRetiredShards = reader.Duration("cluster.keep-retired-shards", TimeSpan.Zero, TimeSpan.FromDays(365)),
             ReplaceAfter = reader.Duration("cluster.replace-after", TimeSpan.Zero, TimeSpan.FromDays(365)),
             MovesPerNode = reader.Integer("cluster.moves-per-node", 1, 1024),
             BalanceLeadersAfter = reader.Duration("cluster.balance-leaders-after", TimeSpan.Zero, TimeSpan.FromDays(1)),
@@ -245,7 +246,7 @@ public static class SettingsLoader
 
     /// <summary>
     /// `auto` is one shard per founding node: more shards split the clients into smaller, less efficient quorum rounds. The minimum is
-    /// three, because a single node may grow to three and the shard count is fixed.
+    /// three, because a single node may grow to three, which should need no move.
     /// </summary>
     private static int ShardsOf(SettingsReader reader, int founders) =>
         AutoOrInteger(reader, "cluster.shards", Math.Max(3, founders), 1, ThreadPlan.ShardsMax);

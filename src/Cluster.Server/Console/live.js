@@ -10,9 +10,11 @@ import { ask, poll } from './api.js';
  * @typedef {{ node: string, state: string, votes: boolean, lagRecords: number | null }} Replica
  * @typedef {{ shard: number, leader: string | null, spare: number, keys: number | null, bytes: number | null,
  *   operationsPerSecond: number, replicas: Replica[] }} Shard
+ * @typedef {{ move: number, state: string, parents: number[], children: number[], copiedBytes: number, totalBytes: number,
+ *   bytesPerSecond: number, reason: string }} Move
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: { text: string, remedy: string }[],
- *   events: { time: string, kind: string, text: string }[] }} Overview
+ *   events: { time: string, kind: string, text: string }[], move?: Move, advice?: string[] }} Overview
  */
 
 export const historyMillis = 300_000;

@@ -6,7 +6,7 @@ import { chart, chartPoints } from './chart.js';
 import { h, patch, svg } from './dom.js';
 import { age, bytes, capital, counted, duration, moment, number, rate, sum } from './format.js';
 import { live, tones } from './live.js';
-import { badge, button, card, empty, facts, prose, scroller, table, waiting } from './parts.js';
+import { badge, bar, button, card, empty, facts, prose, scroller, table, waiting } from './parts.js';
 
 const [labelledShardsMax, listedShardsMax] = [6, 10];
 const symbols = { healthy: 'M7 12.5l3.5 3.5L17 9', degraded: 'M12 7v6m0 4v0', unavailable: 'M8 8l8 8m0-8l-8 8', starting: 'M12 7v5l3 3' };
@@ -23,7 +23,7 @@ export function overviewPage(_, signal) {
       listsAll = !listsAll;
       show(overview);
     });
-    patch(top, verdict(overview), alarms(overview));
+    patch(top, verdict(overview), alarms(overview), move(overview), advice(overview));
     patch(bottom, overview.shards.length > 0 && [nodes(overview), h('div', 'split lead-wide',
       card('Shards', toggle && [!listsAll && 'weakest first', toggle], shards(overview, listsAll || !toggle)), events(overview))]);
     const points = chartPoints();
@@ -73,6 +73,19 @@ function verdict({ health, summary, nodes, shards }) {
 /** @param {Overview} overview */
 const alarms = ({ alarms, health }) => alarms.length > 0 && h('ul', { class: `alarms ${tones[health]}`, 'aria-label': 'Alarms' },
   alarms.map(({ text, remedy }) => h('li', '', h('strong', '', prose(text)), h('p', '', prose(remedy)))));
+
+/** @param {Overview} overview */
+const move = ({ move }) => move && card('Resharding', badge(move.state, move.reason ? 'warn' : ''), h('div', 'move', facts([
+  ['Move', move.move],
+  ['From', counted(move.parents.length, 'shard')],
+  ['Into', counted(move.children.length, 'shard')],
+  ['Copied', [`${bytes(move.copiedBytes)} of ${bytes(move.totalBytes)}`, bar(move.copiedBytes / move.totalBytes)]],
+  ['Limit', move.bytesPerSecond ? `${bytes(move.bytesPerSecond)}/s` : 'none'],
+]), h('p', 'muted', move.reason ? capital(move.reason) : prose('Until it is sealed, `cluster reshard --cancel` ends it.'))));
+
+/** @param {Overview} overview */
+const advice = ({ advice }) => advice && h('ul', { class: 'alarms', 'aria-label': 'Advice' },
+  advice.map(text => h('li', '', h('strong', '', capital(text.split(': ')[0] ?? '')), h('p', '', prose(text.replace(/^.*?: /, ''))))));
 
 /** @param {Overview} overview */
 function nodes(overview) {

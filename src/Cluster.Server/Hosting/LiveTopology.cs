@@ -7,7 +7,7 @@ namespace Cluster.Node.Hosting;
 
 /// <summary>
 /// The topology shown to HTTP and RESP clients: the latest node snapshot plus the current shard directory. It is built on demand and cached
-/// briefly. A new snapshot invalidates the cache, so a caller that waited for a newer topology gets it.
+/// briefly. A new snapshot or map invalidates the cache, so a caller that waited for a newer topology gets it.
 /// </summary>
 internal sealed class LiveTopology : ITopologyView
 {
@@ -24,10 +24,12 @@ internal sealed class LiveTopology : ITopologyView
         {
             long now = TimeProvider.System.GetTimestamp();
             var snapshot = _node?.Topology;
-            if (_cached is { } cached && ReferenceEquals(cached.Of, snapshot) && TimeProvider.System.GetElapsedTime(cached.At, now) < Fresh)
+            var routed = _node?.Shards?.Router.Map;
+            if (_cached is { } cached && ReferenceEquals(cached.Of, snapshot) && cached.Routed == routed
+                && TimeProvider.System.GetElapsedTime(cached.At, now) < Fresh)
                 return cached.View;
-            var view = Build(snapshot);
-            _cached = new Cached(view, snapshot, now);
+            var view = snapshot is null || routed is null ? TopologyView.Empty : Build(_node!, snapshot, routed);
+            _cached = new Cached(view, snapshot, routed, now);
             return view;
         }
     }
@@ -37,9 +39,10 @@ internal sealed class LiveTopology : ITopologyView
     public Task NewerThanAsync(long epoch, CancellationToken cancellation) =>
         _node is { } node ? node.TopologyNewerThanAsync(epoch).WaitAsync(cancellation) : Task.CompletedTask;
 
-    private TopologyView Build(TopologySnapshot? snapshot)
+    /// <param name="routed">It decides which shards serve, so that CLUSTER SLOTS agrees with MOVED from a move's seal on.</param>
+    private static TopologyView Build(NodeContext node, TopologySnapshot topology, ShardMap routed)
     {
-        if (_node is not { } node || node.Shards?.Directory is not { } directory || snapshot is not { } topology) return TopologyView.Empty;
+        var directory = node.Shards!.Directory;
         var nodes = ImmutableArray.CreateBuilder<NodeView>(topology.Content.Nodes.Length);
         for (int i = 0; i < topology.Content.Nodes.Length; i++)
         {
@@ -48,21 +51,27 @@ internal sealed class LiveTopology : ITopologyView
                 topology.Statuses[i]) { Levels = topology.Levels[i] });
         }
 
-        var shards = ImmutableArray.CreateBuilder<ShardView>(directory.Shards);
+        var shards = ImmutableArray.CreateBuilder<ShardView>(routed.Running.Length);
         var availability = new ShardAvailability(node, directory);
-        for (int shard = 0; shard < directory.Shards; shard++)
+        foreach (int shard in routed.Running)
         {
             var cell = directory[shard];
             var leadership = cell.Leadership;
             // Clients ask for the leaders while this node's replicas still open.
             if (leadership.Leader is null && availability.LeaderOf(cell) is { } leader) leadership = new(node.Members[shard].Term, leader);
             shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn,
-                cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard])));
+                cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard]))
+            {
+                Life = routed[shard].Life,
+                Bytes = cell.Size.Bytes,
+            });
         }
 
         return new TopologyView(topology.Epoch, nodes.MoveToImmutable(), shards.MoveToImmutable())
         {
             Placement = PlacementView.Of(topology.Content, node.Members, topology.Hears),
+            Map = routed.Moves > 0 ? routed : null,
+            Move = topology.Content.Layout is { } layout ? MoveProgress.Of(layout, routed, directory) : null,
             Level = topology.Content.Level,
             RequiredLevel = topology.Content.RequiredLevel,
         };
@@ -76,5 +85,5 @@ internal sealed class LiveTopology : ITopologyView
         .. members.Learners.Select(node => new ReplicaStatus(node, ShardRole.Learner, ShardState.CatchingUp, 0, 0)),
     ];
 
-    private sealed record Cached(TopologyView View, TopologySnapshot? Of, long At);
+    private sealed record Cached(TopologyView View, TopologySnapshot? Of, ShardMap? Routed, long At);
 }

@@ -297,11 +297,13 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 DownAfter = _settings.DownAfter,
                 LinkHeartbeat = _settings.ElectionTimeout / 3,
                 ReplaceAfter = _settings.ReplaceAfter,
+                KeepRetired = _settings.KeepRetiredShards,
                 MovesPerNode = _settings.MovesPerNode,
                 AdminTimeout = _settings.WriteTimeout,
             },
             Secrets = _settings.Secret,
             OpenShards = OpenShards,
+            SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue,
             EditSharedConfig = SharedDocument.Edit,
         };
     }

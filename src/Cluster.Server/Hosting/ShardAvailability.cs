@@ -13,16 +13,21 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     private volatile bool _hasCaughtUp;
 
     /// <summary>Whether every shard's leader is known, even if the local replica is still opening.</summary>
-    public bool KnowsAllLeaders => Cells(from: 0).All(cell => LeaderOf(cell) is not null);
+    public bool KnowsAllLeaders => Serving.All(cell => LeaderOf(cell) is not null);
 
     /// <summary>A node that has just joined may learn of a leader before it has a link with it.</summary>
-    public bool LacksLinkToLeader => Cells(from: 0).Any(cell => LeaderOf(cell) is { } leader && IsUnlinked(leader));
+    public bool LacksLinkToLeader => Serving.Any(cell => LeaderOf(cell) is { } leader && IsUnlinked(leader));
 
     public bool HasCutLink => node.Topology?.HasCutLink(Self) == true;
 
     public bool HearsAll => node.Topology is { } topology && !topology.Levels.Contains(null);
 
     private Guid Self => node.Contact.Self.Id;
+
+    /// <summary>Clients need neither the children of a move nor retired shards.</summary>
+    private IEnumerable<ShardCell> Serving => directory.Serving;
+
+    private IEnumerable<ShardCell> ServingAndMeta => Serving.Prepend(directory[ShardId.Meta]);
 
     /// <summary>The leader according to the running local replica, or else according to the node reports.</summary>
     public Guid? LeaderOf(ShardCell cell) => cell.IsRunning ? cell.Leadership.Leader : ReportedLeader(cell);
@@ -32,12 +37,12 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     {
         string?[] problems =
         [
-            Describe("the replica on this node has failed", ShardId.Meta,
+            Describe("the replica on this node has failed", ServingAndMeta,
                 cell => cell.HasLocalReplica && cell.State == ShardState.Fenced),
-            Describe("the disk is full or cannot be written", 0, cell => cell is { IsRunning: true, IsDiskFull: true }),
-            Describe("writes wait for the archive", 0, cell => cell is { State: ShardState.Leading, WritesStopped: true }),
+            Describe("the disk is full or cannot be written", Serving, cell => cell is { IsRunning: true, IsDiskFull: true }),
+            Describe("writes wait for the archive", Serving, cell => cell is { State: ShardState.Leading, WritesStopped: true }),
             // The last report covers the moment during a leadership transfer when a replica knows no leader.
-            Describe("no leader is reachable", 0,
+            Describe("no leader is reachable", Serving,
                 cell => (LeaderOf(cell) ?? ReportedLeader(cell)) is not { } leader || IsUnlinked(leader)),
         ];
         return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } text ? text : null;
@@ -51,14 +56,14 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     {
         if (node.Topology is not { } topology) return "starting";
         int heard = topology.Content.Nodes.Count(other => other.Id == Self || topology.Hears(other.Id));
-        if (2 * heard <= topology.Levels.Length && !Cells(from: 0).Any(cell => LeaderOf(cell) is { } leader && !IsUnlinked(leader)))
+        if (2 * heard <= topology.Levels.Length && !Serving.Any(cell => LeaderOf(cell) is { } leader && !IsUnlinked(leader)))
             return "this node reaches no leader and no majority of the nodes";
 
         bool Lags(ShardCell cell) => topology.Content.PlacementOf(cell.Shard).Contains(Self) && !IsInService(cell, Self);
-        if (_hasCaughtUp || (_hasCaughtUp = !Cells(ShardId.Meta).Any(Lags))) return null;
+        if (_hasCaughtUp || (_hasCaughtUp = !ServingAndMeta.Any(Lags))) return null;
 
         // Without a leader there is nothing to catch up with, on any node.
-        return Describe("the replica on this node is catching up", ShardId.Meta,
+        return Describe("the replica on this node is catching up", ServingAndMeta,
             cell => Lags(cell) && (LeaderOf(cell) ?? ReportedLeader(cell)) is not null);
     }
 
@@ -67,8 +72,9 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     {
         if (node.Topology is not { Content: var content } topology) return "starting";
         int serving = content.Nodes.Count(other => content.MarkOf(other.Id).Duty == NodeDuty.Serving);
-        if (Describe("this node's files are damaged", ShardId.Meta, cell => cell.Damage.Ranges.Count > 0) is { } damage) return damage;
-        return Describe("not all replicas are in service", ShardId.Meta, cell =>
+        var cells = directory.Running.Prepend(directory[ShardId.Meta]);
+        if (Describe("this node's files are damaged", cells, cell => cell.Damage.Ranges.Count > 0) is { } damage) return damage;
+        return Describe("not all replicas are in service", cells, cell =>
         {
             var placed = content.PlacementOf(cell.Shard);
             bool isPlanned = content.IsPinned(cell.Shard)
@@ -87,13 +93,11 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     private Guid? ReportedLeader(ShardCell cell) =>
         node.Members[cell.Shard].Leader is { } leader && node.Topology?.Hears(leader) == true ? leader : null;
 
-    private string? Describe(string problem, int from, Func<ShardCell, bool> hasIt)
+    private static string? Describe(string problem, IEnumerable<ShardCell> cells, Func<ShardCell, bool> hasIt)
     {
-        var shards = Cells(from).Where(hasIt).Select(cell => ShardId.TextOf(cell.Shard)).ToList();
+        var shards = cells.Where(hasIt).Select(cell => ShardId.TextOf(cell.Shard)).ToList();
         if (shards.Count == 0) return null;
         string more = shards.Count > NamedShardsMax ? $" and {shards.Count - NamedShardsMax} more" : "";
         return $"{problem} ({(shards.Count == 1 ? "shard" : "shards")} {string.Join(", ", shards.Take(NamedShardsMax))}{more})";
     }
-
-    private IEnumerable<ShardCell> Cells(int from) => Enumerable.Range(from, directory.Shards - from).Select(shard => directory[shard]);
 }

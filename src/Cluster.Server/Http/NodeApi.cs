@@ -44,7 +44,7 @@ internal sealed class NodeApi(
             new(Get, "/api/openapi.json", context => context.ReplyJsonAsync(OpenApiDocument.Of(Routes())), Right.SignedIn),
             new(Get, "/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(resp)), Right.View),
             new(Get, "/api/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(resp)), Right.View),
-            new(Get, "/api/status", new StatusGatherer(resp, health, _topology, peers).GetAsync, Right.View),
+            new(Get, "/api/status", new StatusGatherer(resp, health, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
             new(Get, "/api/topology", _topology.GetAsync, Right.View),
             new(Get, "/api/changes/{**slot}", new ChangesEndpoint(resp, peers).HandleAsync, Right.Feed),
             new(Get, "/api/archive", context => _archive.ReplyAsync(context, order: false), Right.View),

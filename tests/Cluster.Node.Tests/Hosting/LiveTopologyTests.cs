@@ -64,7 +64,7 @@ public sealed class LiveTopologyTests
     {
         public override ShardDirectory Directory { get; } = new(1);
 
-        public override ShardRouter Router => throw new NotSupportedException();
+        public override ShardRouter Router { get; } = new(1, new ShardSettings(), TimeProvider.System);
 
         public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers) => throw new NotSupportedException();
 

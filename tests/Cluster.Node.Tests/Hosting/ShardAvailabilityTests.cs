@@ -75,6 +75,16 @@ public sealed class ShardAvailabilityTests
     }
 
     [Fact]
+    public void Only_serving_shards_need_a_leader()
+    {
+        var map = _directory.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]);
+        _directory.Adopt(map);
+        Assert.Equal("no leader is reachable (shard 0)", new ShardAvailability(_node, _directory).Problem());
+        _directory.Adopt(map.Finished);
+        Assert.Equal("no leader is reachable (shards 1, 2)", new ShardAvailability(_node, _directory).Problem());
+    }
+
+    [Fact]
     public void A_long_list_of_shards_is_cut_short() => Assert.Equal(
         "no leader is reachable (shards 0, 1, 2, 3, 4, 5, 6, 7 and 1016 more)",
         new ShardAvailability(_node, new ShardDirectory(1024)).Problem());

@@ -48,13 +48,27 @@ public enum AdminOperation : byte
 
     /// <summary>The parents of the move with that number serve again.</summary>
     MoveCancelled = 13,
+
+    /// <summary>Begins the move with that number, or joins it.</summary>
+    BeginMove = 14,
+
+    /// <summary>Describes what <see cref="BeginMove"/> would do. The asked node answers it.</summary>
+    PreviewMove = 15,
+
+    /// <summary>Asks the driver of the move with that number to cancel it.</summary>
+    CancelMove = 16,
+
+    /// <summary>Removes the replicas of a retired shard.</summary>
+    DropShard = 17,
 }
 
 /// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>
 /// <param name="Number">The sender's request id.</param>
-/// <param name="Argument">A shard number or the verb's count.</param>
+/// <param name="Argument">The number of a shard or move, or the verb's count.</param>
+/// <param name="Reason">Why a move was cancelled.</param>
 public sealed record AdminRequest(
-    long Number, AdminOperation Verb, Guid Node, int Argument, SetSlotLimits? Limits = null, SharedConfig? Change = null) : IControlMessage
+    long Number, AdminOperation Verb, Guid Node, int Argument, SetSlotLimits? Limits = null, SharedConfig? Change = null,
+    MoveWish? Wish = null, string Reason = "") : IControlMessage
 {
     private const int ValueBytes = 5;
 
@@ -69,22 +83,20 @@ public sealed record AdminRequest(
         return batch.Add(CommandKind.Order, id, value);
     }
 
-    internal static void AddTo(CommandBatch batch, SetSlotLimits limits)
-    {
-        using var value = new WireWriter();
-        value.U8((byte)AdminOperation.SlotLimits);
-        value.I32(0);
-        SlotSerializer.Write(value, limits);
-        batch.Add(CommandKind.Order, Guid.Empty.ToByteArray(), value.ToArray());
-    }
+    internal static void AddTo(CommandBatch batch, SetSlotLimits limits) =>
+        AddTo(batch, AdminOperation.SlotLimits, Guid.Empty, 0, value => SlotSerializer.Write(value, limits));
 
-    internal static void AddTo(CommandBatch batch, Guid sender, SharedConfig change)
+    internal static void AddTo(CommandBatch batch, Guid sender, SharedConfig change) =>
+        AddTo(batch, AdminOperation.SharedConfig, sender, 0, value => value.Text(change.Json));
+
+    /// <param name="writeRest">Writes what <see cref="Of"/> reads for that verb.</param>
+    internal static int AddTo(CommandBatch batch, AdminOperation verb, Guid node, int argument, Action<WireWriter> writeRest)
     {
         using var value = new WireWriter();
-        value.U8((byte)AdminOperation.SharedConfig);
-        value.I32(0);
-        value.Text(change.Json);
-        batch.Add(CommandKind.Order, sender.ToByteArray(), value.ToArray());
+        value.U8((byte)verb);
+        value.I32(argument);
+        writeRest(value);
+        return batch.Add(CommandKind.Order, node.ToByteArray(), value.ToArray());
     }
 
     internal static AdminRequest Of(CommandBatch batch, long number)
@@ -95,7 +107,9 @@ public sealed record AdminRequest(
         return new AdminRequest(
             number, verb, new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]),
             verb == AdminOperation.SlotLimits ? SlotSerializer.ReadLimits(ref rest) : null,
-            verb == AdminOperation.SharedConfig ? new SharedConfig(rest.Text()) : null);
+            verb == AdminOperation.SharedConfig ? new SharedConfig(rest.Text()) : null,
+            verb is AdminOperation.BeginMove or AdminOperation.PreviewMove ? MoveWish.Read(ref rest) : null,
+            verb == AdminOperation.MoveCancelled ? rest.Text() : "");
     }
 }
 

@@ -43,11 +43,13 @@ internal static class AdminRules
         };
     }
 
+    public static string GoneText(int shard) => $"ERR shard {shard} is gone after a move: CLUSTER RESHARD STATUS lists the shards";
+
     /// <summary>The number of actual or planned replicas on a node.</summary>
     public static int ReplicasOn(TopologyContent content, ShardMembersMap members, Guid node)
     {
         int count = 0;
-        for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+        foreach (int shard in content.RunningShards)
             if (content.PlacementOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node))
                 count++;
         return count;
@@ -68,7 +70,7 @@ internal static class AdminRules
         if (left == 0)
         {
             // The placement is only the desired state. Only a shard's leader knows where its replicas are.
-            for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+            foreach (int shard in content.RunningShards)
             {
                 if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)) continue;
                 return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)}. "
@@ -87,6 +89,7 @@ internal static class AdminRules
     {
         if (shard < 0 || shard >= content.ShardCount)
             return ($"ERR expected a shard from 0 to {content.ShardCount - 1}, got {shard}", null);
+        if (!content.Map.Runs(shard)) return (GoneText(shard), null);
         var placement = content.Placements[shard];
         if (placement.Contains(node.Id) == adds) return ("", null);
         if (adds && content.MarkOf(node.Id).Duty != NodeDuty.Serving)

@@ -31,7 +31,7 @@ internal static class LeaderBalance
         {
             foreach (var shard in draft.Shards)
             {
-                if (shard.IsMeta || !shard.MayMove || shard.Desired[0] != from) continue;
+                if (!shard.IsLoad || !shard.MayMove || shard.Desired[0] != from) continue;
                 foreach (int to in shard.Desired)
                 {
                     if (to == fullest || reached[to] is not null || draft.Standings[to] != NodeAvailability.Serving) continue;

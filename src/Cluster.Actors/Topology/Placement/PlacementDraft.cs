@@ -22,7 +22,8 @@ internal sealed class DraftShard
     /// <summary>This plan moves one of its replicas.</summary>
     public bool IsMoving { get; set; }
 
-    public bool IsMeta => Shard == ShardId.Meta;
+    /// <summary>Whether it counts for the balance of the nodes. The meta shard and outgoing shards do not.</summary>
+    public required bool IsLoad { get; init; }
 
     public bool HasLeader => Leader >= 0;
 
@@ -121,7 +122,7 @@ internal sealed class PlacementDraft
 
     public void Prefer(DraftShard shard, int node)
     {
-        if (!shard.IsMeta) (Leads[shard.Desired[0]], Leads[node]) = (Leads[shard.Desired[0]] - 1, Leads[node] + 1);
+        if (shard.IsLoad) (Leads[shard.Desired[0]], Leads[node]) = (Leads[shard.Desired[0]] - 1, Leads[node] + 1);
         shard.Desired.Remove(node);
         shard.Desired.Insert(0, node);
         shard.Reason ??= MoveReason.Leader;
@@ -155,8 +156,8 @@ internal sealed class PlacementDraft
     private void Add(DraftShard shard, int node, MoveReason reason)
     {
         shard.Desired.Add(node);
-        if (!shard.IsMeta) Loads[node]++;
-        if (!shard.IsMeta && shard.Desired.Count == 1) Leads[node]++;
+        if (shard.IsLoad) Loads[node]++;
+        if (shard.IsLoad && shard.Desired.Count == 1) Leads[node]++;
         Open(node, shard.Leader);
         (shard.Reason, shard.IsMoving) = (reason, true);
     }
@@ -165,7 +166,7 @@ internal sealed class PlacementDraft
     {
         bool led = shard.Desired[0] == node;
         shard.Desired.Remove(node);
-        if (shard.IsMeta) return;
+        if (!shard.IsLoad) return;
         Loads[node]--;
         if (!led) return;
         Leads[node]--;
@@ -187,8 +188,9 @@ internal sealed class PlacementDraft
             Voters = [.. shard.Voters.Select(IndexOf)],
             Leader = shard.Leader is { } leader ? Array.BinarySearch(_ids, leader) : -1,
             IsSettled = shard.IsSettled,
+            IsLoad = shard.Shard != ShardId.Meta && !shard.IsOutgoing,
         };
-        if (!taken.IsMeta)
+        if (taken.IsLoad)
         {
             foreach (int node in taken.Desired) Loads[node]++;
             if (taken.Desired.Count > 0) Leads[taken.Desired[0]]++;

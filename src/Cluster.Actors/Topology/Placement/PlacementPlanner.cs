@@ -134,7 +134,7 @@ public static class PlacementPlanner
             (int Difference, DraftShard? Shard, int From, int To) best = (1, null, -1, -1);
             foreach (var shard in draft.Shards)
             {
-                if (shard.IsMeta || !shard.MayMove) continue;
+                if (!shard.IsLoad || !shard.MayMove) continue;
                 foreach (int from in shard.Desired)
                 {
                     if (draft.Standings[from] != NodeAvailability.Serving || draft.Loads[from] <= best.Difference) continue;

@@ -64,14 +64,17 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     private PlannerInput InputOf(TopologyContent content, ShardMembersMap members, long now, long time)
     {
-        var shards = ImmutableArray.CreateBuilder<PlannedShard>(content.ShardCount + 1);
-        for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+        var shards = ImmutableArray.CreateBuilder<PlannedShard>(content.Map.Running.Length + 1);
+        foreach (int shard in content.RunningShards)
         {
             var known = members[shard];
             // A pinned shard does not move, but counts toward the balance.
             bool isMovable = known.Leader is { } leader && members.IsHere(leader, now)
                 && !IsHeldByHand(content, shard, members, now, time);
-            shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null));
+            shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null)
+            {
+                IsOutgoing = shard != ShardId.Meta && content.Map[shard].LeftIn > 0,
+            });
         }
 
         return new PlannerInput(

@@ -32,6 +32,11 @@ public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailabili
 public sealed record PlannedShard(
     int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
 {
+    /// <summary>
+    /// A parent of a move, or a retired shard. It is no load for the balance and does not move for it: a new leader starts the copy again.
+    /// </summary>
+    internal bool IsOutgoing { get; init; }
+
     /// <summary>The voters match the desired nodes, and there are no learners.</summary>
     public bool IsSettled
     {

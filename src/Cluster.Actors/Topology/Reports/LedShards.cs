@@ -22,7 +22,8 @@ internal sealed class LedShards(Guid self, long lastVersion = 0)
         {
             var cell = directory[shard];
             var report = cell.Report;
-            bool leads = cell.State == ShardState.Leading && report.Leads && cell.Leadership.Leader == self;
+            bool leads = cell.State == ShardState.Leading && report.Leads && cell.Leadership.Leader == self
+                && (shard == ShardId.Meta || directory.Map.Runs(shard));
             _led.TryGetValue(shard, out var known);
             if (!leads && known is null) continue;
             if (leads && known is not null && known.Term == cell.Leadership.Term && IsSame(known, report)) continue;

@@ -5,24 +5,36 @@ namespace Cluster.Actors.Topology;
 
 /// <summary>A node's <see cref="MemoryPlan"/>, and what new keys may still take there.</summary>
 /// <param name="Sizes">For each shard with keys that the node leads: its number, and the fields of its <see cref="ShardSize"/>.</param>
+/// <param name="DiskRoom">The free bytes of its disk above the level at which writes resume. The maximum if unknown.</param>
+/// <param name="UsedDatabases">For each such shard with keys outside database 0: its number times 65,536, plus a bit per database.</param>
 public sealed record MemoryReport(
-    long KeyBytesMax, long KeyRoom, long CommandBytesMax, long WorkBytes, ImmutableArray<long> Sizes = default)
+    long KeyBytesMax, long KeyRoom, long CommandBytesMax, long WorkBytes, ImmutableArray<long> Sizes = default,
+    long DiskRoom = long.MaxValue, ImmutableArray<int> UsedDatabases = default)
 {
     private const int NumbersPerShard = 5;
 
     public ImmutableArray<long> Sizes { get; } = Sizes.IsDefault ? [] : Sizes;
 
-    internal static MemoryReport Of(MemoryBudget budget, ShardDirectory? shards)
+    public ImmutableArray<int> UsedDatabases { get; } = UsedDatabases.IsDefault ? [] : UsedDatabases;
+
+    internal static MemoryReport Of(MemoryBudget budget, ShardDirectory? shards, long diskRoom = long.MaxValue)
     {
         List<long> sizes = [];
-        for (int shard = 0; shard < shards?.Shards; shard++)
+        List<int> used = [];
+        foreach (var cell in shards?.Running ?? [])
         {
-            if (shards[shard] is { State: ShardState.Leading, Size: var size } && size != default)
-                sizes.AddRange(shard, size.Bytes, size.VolatileBytes, size.Entries, size.KeyBytes);
+            if (cell is not { State: ShardState.Leading, Size: var size } || size == default) continue;
+            sizes.AddRange(cell.Shard, size.Bytes, size.VolatileBytes, size.Entries, size.KeyBytes);
+            int databases = 0;
+            for (int database = 1; database < Databases.Count; database++)
+                if (cell.KeysOf(database).Keys > 0) databases |= 1 << database;
+            if (databases != 0) used.Add((cell.Shard << Databases.Count) | databases);
         }
 
-        return new(budget.Plan.KeyBytesMax, budget.KeyRoom, budget.Plan.CommandBytesMax, budget.WorkBytes, [.. sizes]);
+        return new(budget.Plan.KeyBytesMax, budget.KeyRoom, budget.Plan.CommandBytesMax, budget.WorkBytes, [.. sizes], diskRoom, [.. used]);
     }
+
+    internal int DatabasesOf(int shard) => (ushort)UsedDatabases.FirstOrDefault(entry => entry >> Databases.Count == shard);
 
     internal ShardSize SizeOf(int shard)
     {
@@ -63,14 +75,16 @@ internal static class PeerMemory
         for (int shard = 0; shard < tightest.Length; shard++)
         {
             shards.Directory[shard].OtherReplicas = tightest[shard];
-            if (context.Members[shard].Leader is { } leader && context.Members.LastReportOf(leader)?.Memory is { } report)
+            if (!content.Map.Runs(shard)) shards.Directory[shard].ReportedSize = default;
+            else if (context.Members[shard].Leader is { } leader && context.Members.LastReportOf(leader)?.Memory is { } report)
                 shards.Directory[shard].ReportedSize = report.SizeOf(shard);
         }
 
         shards.Directory.Shares.Nodes = [.. nodes];
         MemoryBudget.OfProcess.PeerWorkBytes = workBytes;
 
-        bool Holds(Guid node, int shard) => context.Members[shard].Voters.Contains(node) || context.Members[shard].Learners.Contains(node);
+        bool Holds(Guid node, int shard) =>
+            content.Map.Runs(shard) && (context.Members[shard].Voters.Contains(node) || context.Members[shard].Learners.Contains(node));
     }
 
     private static ReplicaMemory Tighter(ReplicaMemory one, ReplicaMemory other)

@@ -34,7 +34,8 @@ public sealed class ShardMembersMap
 
     internal void SetCount(int dataShards)
     {
-        if (_shards.Length <= dataShards) _shards = [.. _shards, .. Enumerable.Repeat(ShardMembers.Unknown, dataShards + 1 - _shards.Length)];
+        if (_shards.Length <= dataShards)
+            _shards = [.. _shards, .. Enumerable.Repeat(ShardMembers.Unknown, dataShards + 1 - _shards.Length)];
     }
 
     /// <summary>Monotonic µs; null: never.</summary>
@@ -88,7 +89,9 @@ public sealed class ShardMembersMap
         if (whole) ForgetAllBut(report, changed);
         foreach (var led in report.Shards)
         {
-            if (led.Shard + 1 < 0 || led.Shard + 1 >= _shards.Length) continue;
+            if (led.Shard is < -1 or >= ShardMap.NumbersMax) continue;
+            // The report on a move's child may overtake the topology, and is not sent again.
+            SetCount(led.Shard + 1);
             var before = this[led.Shard];
             if (led.Leads && led.Term >= before.Term)
                 Set(led.Shard, new ShardMembers(led.Term, report.Node, led.Voters, led.Learners), changed);

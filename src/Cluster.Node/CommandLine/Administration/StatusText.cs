@@ -14,6 +14,8 @@ internal static class StatusText
             $"{shard.Shard}", shard.Leader ?? "none", $"{shard.InService} of {shard.Replicas}", $"{shard.Term}", $"{shard.CommitLsn}",
         }));
         to.WriteLine();
+        if (status.Move is { } move) to.WriteLine(move);
+        foreach (string advice in status.Advice ?? []) to.WriteLine($"advice: {advice}");
         if (status.Alarms.Length == 0) to.WriteLine("no alarms");
         foreach (string alarm in status.Alarms) to.WriteLine($"ALARM {alarm}");
     }

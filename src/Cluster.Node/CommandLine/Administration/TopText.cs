@@ -20,6 +20,7 @@ internal sealed class TopText(int width, int height, bool hasColours)
         double commands = overview.Nodes.Sum(node => node.Usage?.Samples.LastOrDefault()?.CommandsPerSecond ?? 0);
         Add($"{commands:N0} commands/s, {overview.Shards.Sum(shard => shard.Keys):N0} keys, "
             + $"{overview.Nodes.Sum(node => node.Usage?.Clients):N0} clients, {overview.Moving} shards moving; via {overview.Node}");
+        if (overview.Move is { } move) Add(move.ToString(), Yellow);
         Table([["node", "status", "leads", "cmd/s", "p99", "memory", "disk", "cmd/s in 40 s"], .. overview.Nodes.Select(RowOf)]);
         if (overview.Alarms.Length > 0) Add("");
         foreach (var alarm in overview.Alarms)
@@ -27,6 +28,9 @@ internal sealed class TopText(int width, int height, bool hasColours)
             Add($"ALARM {alarm.Text}", Yellow);
             Add($"      {alarm.Remedy}");
         }
+
+        if (overview.Advice is not null) Add("");
+        foreach (string advice in overview.Advice ?? []) Add($"advice: {advice}");
 
         // The weakest and busiest shards get the lines that are left.
         var events = overview.Events.Take(EventsMax).ToList();

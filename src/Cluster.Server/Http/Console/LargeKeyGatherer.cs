@@ -27,7 +27,7 @@ internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func
         var keys = all.SelectMany(part => part.Keys).Where(row => request.Caller.MayRead(row.Database, ByteText.Parse(row.Key)))
             .OrderByDescending(row => row.Bytes).DistinctBy(row => (row.Database, row.Key));
         int[] shards = [.. all.SelectMany(part => part.Shards).Distinct().Order()];
-        return new([.. keys.Take(KeysMax)], shards, shards.Length == resp.Backend?.Directory.Shards);
+        return new([.. keys.Take(KeysMax)], shards, shards.Length == resp.Backend?.Router.Map.Serving.Length);
     }
 
     private async Task<LargeKeysDocument> SearchAsync(CancellationToken aborted)
@@ -38,7 +38,7 @@ internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func
         try
         {
             var (keys, shards) = (new List<LargeKey>(), new List<int>());
-            foreach (var shard in resp.Topology.Current.Shards)
+            foreach (var shard in resp.Topology.Current.Serving)
             {
                 if (shard.Leader != resp.NodeId || storeOf(shard.Shard) is not { } store) continue;
                 var found = await Task.Run(() => LargeKeys.Find(store, KeysMax, stop.Token), aborted).ConfigureAwait(false);

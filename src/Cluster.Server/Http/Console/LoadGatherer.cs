@@ -57,7 +57,7 @@ internal sealed class LoadGatherer(RespServices resp, PeerClient peers)
             let count = counts[spec]
             where count.Calls + count.Rejected > 0
             select new LoadDocument.CommandRow(spec.Name, count.Calls, count.Failed + count.Rejected, count.Micros);
-        var hotKeys = Enumerable.Range(0, directory?.Shards ?? 0).SelectMany(shard => directory![shard].Traffic.Hot.Top(RowsMax))
+        var hotKeys = (directory?.Serving ?? []).SelectMany(cell => cell.Traffic.Hot.Top(RowsMax))
             .OrderByDescending(hot => hot.PerSecond).Take(RowsMax)
             .Select(hot => new LoadDocument.HotKeyRow(hot.Database, ByteText.Of(hot.Name), hot.PerSecond));
         var clients = resp.Clients.All.OrderBy(client => (IdleSeconds(client), client.Id)).Take(RowsMax).OrderBy(client => client.Id)

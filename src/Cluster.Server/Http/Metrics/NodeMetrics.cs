@@ -80,19 +80,19 @@ internal static class NodeMetrics
     {
         var directory = backend.Directory;
         var term = to.Gauge("cluster_shard_term", "Newest term that this node knows of.");
-        for (int i = 0; i < directory.Shards; i++) term.Sample("shard", i, directory[i].Leadership.Term);
+        foreach (int i in directory.Map.Running) term.Sample("shard", i, directory[i].Leadership.Term);
         var leading = to.Gauge("cluster_shard_leading", "1 if this node leads the shard.");
-        for (int i = 0; i < directory.Shards; i++) leading.Sample("shard", i, directory[i].Leadership.Leader == self ? 1 : 0);
+        foreach (int i in directory.Map.Running) leading.Sample("shard", i, directory[i].Leadership.Leader == self ? 1 : 0);
         var appended = to.Gauge("cluster_shard_appended_lsn", "Newest record in this node's log.");
-        for (int i = 0; i < directory.Shards; i++) appended.Sample("shard", i, directory[i].AppendedLsn);
+        foreach (int i in directory.Map.Running) appended.Sample("shard", i, directory[i].AppendedLsn);
         var durable = to.Gauge("cluster_shard_durable_lsn", "Newest durable record in this node's log.");
-        for (int i = 0; i < directory.Shards; i++) durable.Sample("shard", i, directory[i].DurableLsn);
+        foreach (int i in directory.Map.Running) durable.Sample("shard", i, directory[i].DurableLsn);
         var commit = to.Gauge("cluster_shard_commit_lsn", "Newest committed record that is visible on this node.");
-        for (int i = 0; i < directory.Shards; i++) commit.Sample("shard", i, directory[i].CommitLsn);
+        foreach (int i in directory.Map.Running) commit.Sample("shard", i, directory[i].CommitLsn);
         var state = to.Gauge(
             "cluster_shard_state",
             "State of the local replica: 0 recovering, 1 catching up, 2 replicating, 3 leading, 4 fenced, 5 stopping.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].HasLocalReplica) state.Sample("shard", i, (int)directory[i].State);
         to.Counter("cluster_storage_syncs_total", "File syncs since the process started, over all shards.").Sample(DiskCounters.Syncs);
         to.Counter("cluster_storage_written_bytes_total", "Bytes written to files since the start of the process.")
@@ -101,7 +101,7 @@ internal static class NodeMetrics
         Storage(to, directory);
         Keys(to, directory, self);
         var waiting = to.Gauge("cluster_shard_queue_batches", "Client batches queued for the shard's actor.");
-        for (int i = 0; i < directory.Shards; i++) waiting.Sample("shard", i, backend.Router.QueueOf(i).Count);
+        foreach (int i in directory.Map.Running) waiting.Sample("shard", i, backend.Router.QueueOf(i).Count);
     }
 
     private static void Damage(MetricWriter to, ShardDirectory directory)
@@ -115,9 +115,9 @@ internal static class NodeMetrics
 
     private static void Keys(MetricWriter to, ShardDirectory directory, Guid self)
     {
-        var cells = Enumerable.Range(0, directory.Shards).Select(shard => directory[shard]).Where(cell => cell.IsRunning).ToList();
+        var cells = directory.Running.Where(cell => cell.IsRunning).ToList();
         to.Gauge("cluster_keys", "Keys of the shards that this node leads. The sum over all nodes counts each key once.")
-            .Sample(cells.Where(cell => cell.Leadership.Leader == self).Sum(cell => cell.Keys));
+            .Sample(directory.Serving.Where(cell => cell.IsRunning && cell.Leadership.Leader == self).Sum(cell => cell.Keys));
         var keys = to.Gauge("cluster_shard_keys", "Committed keys of the local replica.");
         foreach (var cell in cells) keys.Sample("shard", cell.Shard, cell.Keys);
         var expiring = to.Gauge("cluster_shard_expiring_keys", "Committed keys of the local replica that have a time to live.");
@@ -127,22 +127,22 @@ internal static class NodeMetrics
     private static void Storage(MetricWriter to, ShardDirectory directory)
     {
         var full = to.Gauge("cluster_shard_disk_full", "1 while the local replica's disk is nearly full or cannot be written.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].IsRunning) full.Sample("shard", i, directory[i].IsDiskFull ? 1 : 0);
         var log = to.Gauge("cluster_shard_log_bytes", "Bytes of the local replica's log files.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].Storage is { } status) log.Sample("shard", i, status.LogBytes);
         var data = to.Gauge("cluster_shard_data_bytes", "Bytes of merged data files.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].Storage is { } status) data.Sample("shard", i, status.DataBytes);
         var live = to.Gauge("cluster_shard_live_bytes", "Approximate bytes of live data in the log and data files.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].Storage is { } status) live.Sample("shard", i, status.LiveBytes);
         var merged = to.Counter("cluster_shard_merged_bytes_total", "Bytes of files that merges have replaced since the shard was opened.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].Storage is { } status) merged.Sample("shard", i, status.BytesReplaced);
         var failed = to.Gauge("cluster_shard_merge_failed", "1 from a failed merge until the next one succeeds.");
-        for (int i = 0; i < directory.Shards; i++)
+        foreach (int i in directory.Map.Running)
             if (directory[i].Storage is { } status) failed.Sample("shard", i, status.Failure is null ? 0 : 1);
     }
 
@@ -151,6 +151,10 @@ internal static class NodeMetrics
         to.Gauge("cluster_topology_epoch", "Version of the cluster map on this node.").Sample(topology.Epoch);
         to.Gauge("cluster_feature_level",
             "The cluster's feature level, which decides the formats and messages in use.").Sample(topology.Level);
+        var move = topology.Move is { Children.IsEmpty: false } underWay ? underWay : null;
+        to.Gauge("cluster_reshard_move", "Number of the move that is under way, or 0.").Sample(move?.Move ?? 0);
+        to.Gauge("cluster_reshard_copied_bytes", "Live data of that move's new shards.").Sample(move?.CopiedBytes ?? 0);
+        to.Gauge("cluster_reshard_source_bytes", "Live data of that move's old shards.").Sample(move?.TotalBytes ?? 0);
         var nodes = to.Gauge("cluster_nodes", "Nodes of the cluster by status.");
         foreach (var status in Enum.GetValues<NodeStatus>())
         {

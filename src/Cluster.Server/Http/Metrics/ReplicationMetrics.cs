@@ -100,13 +100,13 @@ internal static class ReplicationMetrics
 
     private static void PerShard(MetricWriter metric, ShardDirectory directory, Func<ShardCell, double> value)
     {
-        for (int shard = 0; shard < directory.Shards; shard++)
+        foreach (int shard in directory.Map.Running)
             if (directory[shard].HasLocalReplica) metric.Sample("shard", shard, value(directory[shard]));
     }
 
     private static void ForLed(ShardDirectory directory, Action<int, ShardReport> write)
     {
-        for (int shard = 0; shard < directory.Shards; shard++)
+        foreach (int shard in directory.Map.Running)
             if (directory[shard].Report is { Leads: true } report) write(shard, report);
     }
 }

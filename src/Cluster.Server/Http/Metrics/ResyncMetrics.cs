@@ -49,7 +49,7 @@ internal static class ResyncMetrics
 
     private static void ForEach(ShardDirectory directory, Action<ShardCell> write)
     {
-        for (int shard = 0; shard < directory.Shards; shard++)
+        foreach (int shard in directory.Map.Running)
             if (directory[shard].HasLocalReplica) write(directory[shard]);
     }
 }

@@ -10,7 +10,7 @@ internal static class SlotMetrics
     {
         void Each(MetricWriter metric, Func<SlotStatus, double> value)
         {
-            for (int shard = 0; shard < directory.Shards; shard++)
+            foreach (int shard in directory.Map.Running)
             {
                 if (directory[shard].Leadership.Leader != self) continue;
                 foreach (var standing in directory[shard].Slots.Slots)
@@ -28,7 +28,7 @@ internal static class SlotMetrics
         Each(to.Gauge("cluster_slot_last_seen_timestamp_seconds",
             "Last recorded activity of the slot's consumer."), static s => s.Slot.LastSeen / 1e6);
         var oldest = to.Gauge("cluster_shard_oldest_required_lsn", "Oldest record that a valid replication slot of the shard needs.");
-        for (int shard = 0; shard < directory.Shards; shard++)
+        foreach (int shard in directory.Map.Running)
         {
             if (directory[shard].Leadership.Leader != self) continue;
             long lowest = long.MaxValue;

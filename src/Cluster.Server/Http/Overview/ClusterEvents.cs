@@ -17,6 +17,9 @@ internal sealed class ClusterEvents
     /// <summary>Each shard as it was when it last had a leader.</summary>
     private readonly Dictionary<int, ShardView> _shards = [];
 
+    /// <summary>The newest move, and whether it was under way. Null before the first view.</summary>
+    private (int Number, bool IsUnderWay)? _move;
+
     /// <summary>Newest first.</summary>
     public ImmutableArray<ClusterEvent> Recent { get; private set; } = [];
 
@@ -25,11 +28,20 @@ internal sealed class ClusterEvents
     {
         var ofNodes = view.Placement.Nodes.SelectMany(node => ChangesOf(node, view, node.IsHeard && !unlinked.Contains(node.Node)));
         var ofShards =
-            from shard in view.Shards
+            from shard in view.Serving
             from change in ChangesOf(shard, view)
             group shard.Shard by change into same
             select (same.Key.Kind, NodeAlarms.OfShards(same.Key.Text, same)[0]);
-        foreach (var (kind, text) in ofNodes.Concat(ofShards)) Recent = [new(now, kind, text), .. Recent.Take(KeptMax - 1)];
+        foreach (var (kind, text) in ofNodes.Concat(ofShards).Concat(ChangesOf(view)))
+            Recent = [new(now, kind, text), .. Recent.Take(KeptMax - 1)];
+    }
+
+    private IEnumerable<(string, string)> ChangesOf(TopologyView view)
+    {
+        var old = _move;
+        _move = (view.Move?.Move ?? 0, view.Move is { Children.IsEmpty: false });
+        if (old is null || old == _move || view.Move is not { } move) yield break;
+        yield return ("move", move.Children.IsEmpty ? move.ToString() : $"move {move.Move} has begun");
     }
 
     private IEnumerable<(string, string)> ChangesOf(NodePlacement node, TopologyView view, bool isReached)

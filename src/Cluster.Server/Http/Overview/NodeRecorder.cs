@@ -69,6 +69,13 @@ internal sealed class NodeRecorder(RespServices resp)
         }
     }
 
+    /// <summary>Per second in the last interval, for each shard that had some.</summary>
+    public Dictionary<int, double> Operations()
+    {
+        lock (_lock)
+            return _operations.Where(shard => shard.Value.PerSecond > 0).ToDictionary(shard => shard.Key, shard => shard.Value.PerSecond);
+    }
+
     private UsageSample Sample(double seconds)
     {
         var histogram = resp.Metrics.CommandDurations;
@@ -88,6 +95,5 @@ internal sealed class NodeRecorder(RespServices resp)
             QuantileMillis(histogram.BoundsMicros, added, 0.99), MemoryBudget.OfProcess.UsedBytes, disk);
     }
 
-    private IEnumerable<ShardCell> Cells() =>
-        resp.Backend?.Directory is { } directory ? Enumerable.Range(0, directory.Shards).Select(shard => directory[shard]) : [];
+    private IEnumerable<ShardCell> Cells() => resp.Backend?.Directory.Running ?? [];
 }

@@ -12,7 +12,8 @@ namespace Cluster.Node.Http;
 /// <param name="Events">Newest first.</param>
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
-    OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events)
+    OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
+    MoveProgress? Move = null, string[]? Advice = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(string Name, string Status, string Duty, string Resp, int Replicas, int Leads, NodeUsage? Usage);
@@ -29,9 +30,11 @@ internal sealed record OverviewDocument(
     public static OverviewDocument Of(string self, TopologyView topology, IReadOnlyDictionary<Guid, NodeOverview> reports)
     {
         topology = topology with { Shards = [.. topology.Shards.Select(shard => IsLed(shard) ? shard : shard with { Leader = null })] };
-        var status = ClusterStatus.Of(topology, reports.ToDictionary(report => report.Key, report => report.Value.Alarms));
         var replicas = reports.Values.SelectMany(report => report.Replicas).ToLookup(replica => replica.Shard);
-        ShardRow[] shards = [.. topology.Shards.Select(shard => RowOf(shard, topology, [.. replicas[shard.Shard]]))];
+        var status = ClusterStatus.Of(
+            topology, reports.ToDictionary(report => report.Key, report => report.Value.Alarms),
+            shard => replicas[shard].Sum(replica => replica.OperationsPerSecond));
+        ShardRow[] shards = [.. topology.Serving.Select(shard => RowOf(shard, topology, [.. replicas[shard.Shard]]))];
         var nodes = topology.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal).Zip(status.Nodes, (node, row) => new NodeRow(
             row.Name, row.Status,
             TopologyCommands.DutyText(topology.Placement.Nodes.FirstOrDefault(one => one.Node == node.Id)?.Duty ?? NodeDuty.Serving),
@@ -40,7 +43,7 @@ internal sealed record OverviewDocument(
         string health = shards is [] ? "starting" : spare < 0 ? "unavailable" : status.Alarms is [] ? "healthy" : "degraded";
         return new(
             self, health, SummaryOf(shards, spare, topology.Nodes.Length), spare, Archives: false, topology.Placement.Moving,
-            [.. nodes], shards, [.. status.Alarms.Select(Alarm.Of)], Events: []);
+            [.. nodes], shards, [.. status.Alarms.Select(Alarm.Of)], Events: [], status.Move, status.Advice);
     }
 
     private static string SummaryOf(ShardRow[] shards, int spare, int nodes) => spare switch

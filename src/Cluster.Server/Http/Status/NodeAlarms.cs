@@ -33,7 +33,7 @@ internal static class NodeAlarms
 
     private static List<string> OfData(RespBackend backend, Guid self)
     {
-        var cells = Enumerable.Range(0, backend.Directory.Shards).Select(shard => backend.Directory[shard]).ToArray();
+        var cells = backend.Directory.Running.ToArray();
         string[] Where(Func<ShardCell, bool> holds, string alarm) =>
             OfShards(alarm, cells.Where(cell => cell.HasLocalReplica && holds(cell)).Select(cell => cell.Shard));
 

@@ -38,7 +38,7 @@ internal sealed record ReplicationDocument(string Node, ReplicationDocument.Link
         var links = backend.Links.All.Select(link => new LinkRow(
             topology.NameOf(link.Node), link.Connected, link.Opened, link.Lost, link.Dropped, link.WaitingBytes,
             link.FramesSent, link.BytesSent, link.FramesReceived, link.BytesReceived, link.SkewMicros / 1e3));
-        var shards = Enumerable.Range(0, backend.Directory.Shards).Select(shard => RowOf(backend.Directory[shard], topology));
+        var shards = backend.Directory.Running.Select(cell => RowOf(cell, topology));
         return new(resp.NodeName, [.. links], [.. shards]);
     }
 

@@ -5,17 +5,19 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>Answers /api/status. It asks the other nodes for their alarms, so that an operator has to reach only one node.</summary>
-internal sealed class StatusGatherer(RespServices resp, NodeHealth health, TopologyGatherer topology, PeerClient peers)
+internal sealed class StatusGatherer(
+    RespServices resp, NodeHealth health, TopologyGatherer topology, PeerClient peers, NodeRecorder recorder)
 {
     public const string Path = "/api/status";
 
-    private sealed record LocalView(Guid Node, string[] Alarms);
+    /// <param name="Operations">Per second, for each shard that is busy here.</param>
+    private sealed record LocalView(Guid Node, string[] Alarms, Dictionary<int, double>? Operations = null);
 
     public static string OlderRelease(NodeView node) => $"{node.Name}: it runs an older release, which reports no alarms";
 
     public async Task GetAsync(HttpContext context)
     {
-        var own = new LocalView(resp.NodeId, NodeAlarms.Of(resp, health));
+        var own = new LocalView(resp.NodeId, NodeAlarms.Of(resp, health), recorder.Operations() is { Count: > 0 } busy ? busy : null);
         object document = context.IsLocalView() ? own : await GatherAsync(own).ConfigureAwait(false);
         await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
     }
@@ -24,8 +26,10 @@ internal sealed class StatusGatherer(RespServices resp, NodeHealth health, Topol
     {
         var nodes = resp.Topology.Current.Nodes;
         var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
-        var answers = others.OfType<LocalView>().Append(own).ToDictionary(view => view.Node, view => view.Alarms);
-        return ClusterStatus.Of(await topology.GatherAsync().ConfigureAwait(false), answers);
+        var views = others.OfType<LocalView>().Append(own).ToList();
+        return ClusterStatus.Of(
+            await topology.GatherAsync().ConfigureAwait(false), views.ToDictionary(view => view.Node, view => view.Alarms),
+            shard => views.Sum(view => view.Operations?.GetValueOrDefault(shard) ?? 0));
     }
 
     /// <summary>Null if that node does not answer, which becomes an alarm.</summary>

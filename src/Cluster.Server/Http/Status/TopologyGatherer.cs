@@ -67,7 +67,7 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, PeerClien
                 : newest;
             var replicas = ImmutableArray.CreateBuilder<ReplicaStatus>(leader.Replicas.Length);
             foreach (var replica in leader.Replicas) replicas.Add(StatusOf(replica, newest, views));
-            shards.Add(newest with { CommitLsn = commit, Replicas = replicas.ToImmutable() });
+            shards.Add(shard with { Term = newest.Term, Leader = newest.Leader, CommitLsn = commit, Replicas = replicas.ToImmutable() });
         }
 
         return own with { Shards = shards.MoveToImmutable() };
@@ -93,7 +93,9 @@ internal sealed class TopologyGatherer(Guid self, ITopologyView local, PeerClien
         other.Term > than.Term || (other.Term == than.Term && than.Leader is null && other.Leader is not null);
 
     private static ShardView? Find(TopologyView view, int shard) =>
-        shard < view.Shards.Length && view.Shards[shard].Shard == shard ? view.Shards[shard] : null;
+        shard < view.Shards.Length && view.Shards[shard].Shard == shard
+            ? view.Shards[shard]
+            : view.Shards.FirstOrDefault(other => other.Shard == shard);
 
     private Task<TopologyDocument?> AskAsync(NodeView node, TimeSpan? patience) =>
         peers.AskAsync<TopologyDocument>(node, HttpMethod.Get, "/api/topology?view=local", patience);

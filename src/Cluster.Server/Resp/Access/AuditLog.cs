@@ -32,7 +32,8 @@ internal sealed class AuditLog(ILogger log)
     {
         string third = arguments.Count > 2 ? arguments.Text(2).ToUpperInvariant() : "";
         bool onlyShows = (named.Name, third)
-            is ("acl|log", not "RESET") or ("cluster|level", "") or ("cluster|archive", "STATUS") or ("cluster|replslot", "LIST");
+            is ("acl|log", not "RESET") or ("cluster|level", "") or ("cluster|archive", "STATUS") or ("cluster|replslot", "LIST")
+            or ("cluster|reshard", "STATUS");
         // A consumer acknowledges all the time.
         if (onlyShows || (named.Name, third) is ("cluster|replslot", "ADVANCE")) return;
         var words = new List<string>();

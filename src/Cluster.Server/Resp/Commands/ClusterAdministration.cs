@@ -20,6 +20,7 @@ internal static class ClusterAdministration
         else if (arguments.Is(1, "MAXSTALENESS"u8)) StalenessCommands.Max(router, arguments);
         else if (arguments.Is(1, "REPLSLOT"u8)) ReplicationSlotCommands.Execute(router, arguments);
         else if (arguments.Is(1, "ARCHIVE"u8)) ArchiveCommands.Archive(router, arguments);
+        else if (arguments.Is(1, "RESHARD"u8)) ReshardCommand.Execute(router, arguments);
         else return TopologyCommands.TryExecute(router, arguments);
         return true;
     }
@@ -61,8 +62,11 @@ internal static class ClusterAdministration
             return false;
         }
 
-        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out shard) && shard < backend.Router.Shards) return true;
-        router.Fail($"ERR expected a shard from 0 to {backend.Router.Shards - 1}, got '{text}'");
+        var map = backend.Router.Map;
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out shard) || shard >= map.Shards.Length)
+            router.Fail($"ERR expected a shard from 0 to {map.Shards.Length - 1}, got '{text}'");
+        else if (!map.Runs(shard)) router.Fail(AdminRules.GoneText(shard));
+        else return true;
         return false;
     }
 

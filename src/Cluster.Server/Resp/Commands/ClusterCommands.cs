@@ -39,7 +39,7 @@ internal static class ClusterCommands
     public static int ShardsLed(RespServices services)
     {
         int led = 0;
-        foreach (var shard in services.Topology.Current.Shards)
+        foreach (var shard in services.Topology.Current.Serving)
             if (shard.Leader == services.NodeId) led++;
         return led;
     }
@@ -73,12 +73,10 @@ internal static class ClusterCommands
     /// </summary>
     private static void Slots(ref RespOutput output, TopologyView topology)
     {
-        int served = 0;
-        foreach (var shard in topology.Shards)
-            if (Leader(topology, shard) is not null) served++;
-        output.ArrayHeader(served);
-        var leaders = topology.Shards.Select(shard => shard.Leader).ToHashSet();
-        foreach (var shard in topology.Shards)
+        var ranges = Ranges(topology);
+        output.ArrayHeader(ranges.Count(range => Leader(topology, range.Shard) is not null));
+        var leaders = ranges.Select(range => range.Shard.Leader).ToHashSet();
+        foreach (var (shard, first, last) in ranges)
         {
             if (Leader(topology, shard) is not { } leader) continue;
             var others = new List<NodeView>();
@@ -86,8 +84,8 @@ internal static class ClusterCommands
                 if (!leaders.Contains(replica.Node) && replica.State is ShardState.Replicating or ShardState.Leading
                     && topology.Find(replica.Node) is { Status: NodeStatus.Up } node) others.Add(node);
             output.ArrayHeader(3 + others.Count);
-            output.Integer(HashSlot.FirstOf(shard.Shard, topology.Shards.Length));
-            output.Integer(HashSlot.FirstOf(shard.Shard + 1, topology.Shards.Length) - 1);
+            output.Integer(first);
+            output.Integer(last);
             Node(ref output, leader);
             foreach (var other in others) Node(ref output, other);
         }
@@ -106,7 +104,7 @@ internal static class ClusterCommands
     private static string Nodes(RespServices services)
     {
         var topology = services.Topology.Current;
-        var text = new StringBuilder();
+        var (text, ranges) = (new StringBuilder(), Ranges(topology));
         foreach (var node in topology.Nodes)
         {
             bool gone = node.Status is NodeStatus.Unreachable or NodeStatus.Down;
@@ -114,14 +112,8 @@ internal static class ClusterCommands
             string bus = node.Remote[(node.Remote.LastIndexOf(':') + 1)..];
             text.Append(CultureInfo.InvariantCulture,
                 $"{NodeIdText(node.Id)} {node.Resp}@{bus} {flags} - 0 0 {topology.Epoch} {(gone ? "disconnected" : "connected")}");
-            foreach (var shard in topology.Shards)
-            {
-                if (shard.Leader != node.Id) continue;
-                int first = HashSlot.FirstOf(shard.Shard, topology.Shards.Length);
-                int last = HashSlot.FirstOf(shard.Shard + 1, topology.Shards.Length) - 1;
-                text.Append(CultureInfo.InvariantCulture, $" {first}-{last}");
-            }
-
+            foreach (var (shard, first, last) in ranges)
+                if (shard.Leader == node.Id) text.Append(CultureInfo.InvariantCulture, $" {first}-{last}");
             text.Append('\n');
         }
 
@@ -133,11 +125,11 @@ internal static class ClusterCommands
         var topology = services.Topology.Current;
         int served = 0;
         var leaders = new HashSet<Guid>();
-        foreach (var shard in topology.Shards)
+        foreach (var (shard, first, last) in Ranges(topology))
         {
             if (Leader(topology, shard) is not { } leader) continue;
             leaders.Add(leader.Id);
-            served += HashSlot.FirstOf(shard.Shard + 1, topology.Shards.Length) - HashSlot.FirstOf(shard.Shard, topology.Shards.Length);
+            served += last - first + 1;
         }
 
         int assigned = topology.Shards.IsEmpty ? 0 : HashSlot.Count;
@@ -148,6 +140,16 @@ internal static class ClusterCommands
             $"cluster_slots_fail:{assigned - served}\r\ncluster_known_nodes:{topology.Nodes.Length}\r\ncluster_size:{leaders.Count}\r\n" +
             $"cluster_current_epoch:{topology.Epoch}\r\ncluster_my_epoch:{topology.Epoch}\r\n");
     }
+
+    /// <summary>Cluster clients know one map, so they get that of database 0. Nodes forward the commands of the other databases.</summary>
+    private static List<(ShardView Shard, int First, int Last)> Ranges(TopologyView topology) =>
+    [
+        .. from shard in topology.Serving
+        let slots = topology.KeysOf(shard).SlotsOf(0)
+        where slots.First <= slots.Last
+        orderby slots.First
+        select (shard, slots.First, slots.Last),
+    ];
 
     private static NodeView? Leader(TopologyView topology, ShardView shard) => shard.Leader is { } leader ? topology.Find(leader) : null;
 

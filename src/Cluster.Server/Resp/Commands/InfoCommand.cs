@@ -179,11 +179,11 @@ internal static class InfoCommand
     /// <summary>Uses the local replicas, because INFO must work without a majority.</summary>
     private static void Keyspace(CommandRouter router, Action<string, object> line)
     {
-        if (router.Backend is not { Directory: var directory }) return;
+        if (router.Backend is not { Directory: var directory, Router.Map: var map }) return;
         for (int database = 0; database < Databases.Count; database++)
         {
             long keys = 0, expiring = 0;
-            for (int shard = 0; shard < directory.Shards; shard++)
+            foreach (int shard in map.Serving)
             {
                 if (!directory[shard].HasLocalReplica || (router.Session.CountsPerNode && !router.Leads(shard))) continue;
                 keys += directory[shard].KeysOf(database).Keys;

@@ -5,19 +5,20 @@ namespace Cluster.Node.Resp;
 
 /// <summary>
 /// CLUSTER SHARDS lists each shard's hash slots and all replicas, including resyncing (`loading`) and unreachable (`fail`) ones.
+/// A shard without a part of database 0 has no hash slots.
 /// </summary>
 internal static class ShardsReply
 {
     public static void Write(ref RespOutput output, TopologyView topology)
     {
-        output.ArrayHeader(topology.Shards.Length);
-        foreach (var shard in topology.Shards)
+        output.ArrayHeader(topology.Serving.Count());
+        foreach (var shard in topology.Serving)
         {
             output.MapHeader(2);
             output.Bulk("slots");
-            output.ArrayHeader(2);
-            output.Integer(HashSlot.FirstOf(shard.Shard, topology.Shards.Length));
-            output.Integer(HashSlot.FirstOf(shard.Shard + 1, topology.Shards.Length) - 1);
+            int[] slots = topology.KeysOf(shard).SlotsOf(0) is var (first, last) && first <= last ? [first, last] : [];
+            output.ArrayHeader(slots.Length);
+            foreach (int slot in slots) output.Integer(slot);
             output.Bulk("nodes");
             output.ArrayHeader(shard.Replicas.Count(replica => topology.Find(replica.Node) is not null));
             foreach (var replica in shard.Replicas)

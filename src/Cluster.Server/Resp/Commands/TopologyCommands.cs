@@ -135,7 +135,7 @@ internal static class TopologyCommands
         Answer(router, text);
     }
 
-    private static void Answer(CommandRouter router, StringBuilder text)
+    public static void Answer(CommandRouter router, StringBuilder text)
     {
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();

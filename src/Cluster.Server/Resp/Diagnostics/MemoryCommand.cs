@@ -29,9 +29,7 @@ internal static class MemoryCommand
 
     private static void Statistics(ref RespOutput output, CommandRouter router)
     {
-        long keys = 0;
-        for (int shard = 0; shard < router.Backend?.Directory.Shards; shard++)
-            if (router.Backend.Directory[shard] is { HasLocalReplica: true } cell) keys += cell.Keys;
+        long keys = router.Backend?.Directory.Serving.Where(cell => cell.HasLocalReplica).Sum(cell => cell.Keys) ?? 0;
         output.MapHeader(6);
         output.Pair("peak.allocated", InfoCommand.PeakMemory());
         output.Pair("total.allocated", MemoryBudget.OfProcess.UsedBytes);

@@ -66,8 +66,8 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
 
     public void JoinedElsewhere(ReadOnlySpan<byte> shardChannel)
     {
-        if (ClientLibraries.LeavesShardChannelsBehind(session) && services.Backend?.Directory is { } shards
-            && shards[HashSlot.ToShard(HashSlot.Of(shardChannel), shards.Shards)].Leadership.Leader != services.NodeId)
+        if (ClientLibraries.LeavesShardChannelsBehind(session) && services.Backend is { } backend
+            && backend.Directory[backend.Router.Map.ShardOf(0, shardChannel)].Leadership.Leader != services.NodeId)
             _pushes.Drop("the leader of a shard channel has changed, and ioredis would get its messages from both nodes");
     }
 

@@ -42,6 +42,9 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
     /// <summary>Why client writes must be rejected, or null. Any thread.</summary>
     public StorageFailedException? Shortage => Volatile.Read(ref _shortage);
 
+    /// <summary>The free bytes above the high watermark at the last check. The maximum if unknown. Any thread; it does not block.</summary>
+    internal long SpareBytes { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); } = long.MaxValue;
+
     /// <summary>Bytes of the reserve that are still held. Any thread.</summary>
     public long ReserveHeld
     {
@@ -159,6 +162,7 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
             {
                 var free = _files.FreeBytes(_folder);
                 var lacking = Math.Max(0, _limits.ReserveBytes - (_reserve?.Length ?? 0));
+                SpareBytes = free - _limits.HighBytes;
                 if (free < _limits.LowBytes)
                 {
                     NoteLow(free);

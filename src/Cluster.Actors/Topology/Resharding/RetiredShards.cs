@@ -1,0 +1,32 @@
+using Cluster.Actors.Shards;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Actors.Topology;
+
+/// <summary>Finds the retired shards that this node leads and that nobody needs any more. Owned by the topology actor.</summary>
+internal sealed class RetiredShards(TimeSpan keep)
+{
+    private readonly long _keepMicros = (long)keep.TotalMicroseconds;
+
+    /// <summary>The topology has only the end of the last move, and that by a clock which may have been wrong.</summary>
+    private readonly Dictionary<int, long> _seenSince = [];
+
+    /// <param name="now">Monotonic µs.</param>
+    /// <param name="time">Cluster time, µs.</param>
+    public List<int> Unneeded(ShardLayout layout, ShardDirectory directory, long now, long time)
+    {
+        List<int> unneeded = [];
+        foreach (int shard in layout.Map.Running)
+        {
+            if (!layout.Map.Is(shard, ShardLife.Retired)) continue;
+            _seenSince.TryAdd(shard, now);
+            if (Math.Max(now - _seenSince[shard], time - layout.EndedAt) >= _keepMicros && IsRead(directory[shard])) unneeded.Add(shard);
+        }
+
+        return unneeded;
+    }
+
+    private static bool IsRead(ShardCell cell) => cell is { State: ShardState.Leading, SealedAt: > 0, Slots: { Leads: true } report }
+        && report.Slots.All(status =>
+            status.Slot is { Kind: ReplicationSlotKind.Replica } or { IsValid: false } || status.Slot.Restart.Value > cell.SealedAt);
+}

@@ -80,7 +80,7 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
     {
         Layout = layout;
         foreach (var node in world.Nodes)
-            world.Loop.After(random.Around(world.Faults.Sometimes(0.2) ? 3_000_000 : 10_000), () => Tell(node));
+            world.Loop.After(world.Faults.Sometimes(0.2) ? random.Between(0, 4_000_000) : random.Around(10_000), () => Tell(node));
     }
 
     private void Tell(SimulatedNode node)

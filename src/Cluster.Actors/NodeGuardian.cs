@@ -68,7 +68,9 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
             case ShardsOpened opened: OnShardsOpened(opened); break;
             case TopologySnapshot snapshot: OnTopology(snapshot); break;
             case ShardEnded ended: Delete(ended.Shard); break;
-            case NotDeleted failed: _log.Error(failed.Cause, "shard {Shard} is gone, but its folder could not be deleted", failed.Shard); break;
+            case NotDeleted failed:
+                _log.Error(failed.Cause, "shard {Shard} is gone, but its folder could not be deleted", failed.Shard);
+                break;
             case Status.Failure failure: OnOpenFailed(failure); break;
             case TransferAllLeaderships: OnTransferAllLeaderships(); break;
             case ReadyToLeave: _transfers?.Ended(); StartNextTransfers(); break;

@@ -20,7 +20,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     private static readonly string LevelRefusal =
         $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
 
-    private static string Other => Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM")
+    internal static string Other => Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM")
         ?? throw new InvalidOperationException("set CLUSTER_OTHER_PROGRAM to the program of the previous release (docs/testing.md)");
 
     [Fact]

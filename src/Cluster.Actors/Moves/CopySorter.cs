@@ -65,7 +65,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
     {
         operation = default;
         if (rest.IsEmpty) return false;
-        if (!KeyOperationView.TryParse(rest, out operation)) throw new MoveRefusedException("a stored key is malformed: run `cluster verify`");
+        if (!KeyOperationView.TryParse(rest, out operation))
+            throw new MoveRefusedException("a stored key is malformed: run `cluster verify`");
         rest = rest[operation.Length..];
         return true;
     }
@@ -75,7 +76,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
             ? owner with { Number = owner.Number | ((uint)(parent + 1) << CountBits) }
             : owner;
 
-    private static bool IsHead(in KeyOperationView operation) => KeyTags.HasPages(operation.Tag) && operation.Database != DatabaseTable.None;
+    private static bool IsHead(in KeyOperationView operation) =>
+        KeyTags.HasPages(operation.Tag) && operation.Database != DatabaseTable.None;
 
     private int ChildOf(in KeyOperationView operation) => map.Finished.ShardOf(operation.Database, SpaceKeys.NameOf(operation.Key));
 
@@ -115,7 +117,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
         var stored = operation.Key;
         if (PageOwner.Read(stored[PageOwnerOffset..]) is { Lsn: 0 } reserved)
         {
-            if (reserved == DatabaseEntry.Owner && isLog) throw new CopyBrokenException($"a database of shard {parent} was flushed or swapped");
+            if (reserved == DatabaseEntry.Owner && isLog)
+                throw new CopyBrokenException($"a database of shard {parent} was flushed or swapped");
             if (reserved != DatabaseEntry.Owner && reserved != LongReplies.Owner)
                 System.Change(parent, stored, operation.Value, operation.Kind == KeyOperationKind.Put);
             return;
@@ -136,7 +139,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
         Write(child, like.Kind, key, like.Value, like.ExpiresAt, like.Tag);
 
     /// <summary>Returns the written value.</summary>
-    private Span<byte> Write(int child, KeyOperationKind kind, scoped ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag)
+    private Span<byte> Write(
+        int child, KeyOperationKind kind, scoped ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag)
     {
         int length = (int)KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
         if (!_parts.TryGetValue(child, out var parts)) _parts[child] = parts = [new()];

@@ -4,7 +4,7 @@ namespace Cluster.Actors.Moves;
 
 /// <summary>
 /// Which marks a shard takes (docs/design/moves.md#marks). Requests may come late, twice or from a deposed driver.
-/// Invariant: a parent is sealed, and a child is ready, only in the attempt that the shard itself has begun last.
+/// Invariant: a move is decided, and a child is ready, only in the attempt that the shard itself has begun last.
 /// </summary>
 internal static class MarkRules
 {
@@ -29,7 +29,7 @@ internal static class MarkRules
             MovePhase.Moving when isLater || wanted.Attempt > now.Attempt => wanted,
             MovePhase.Paused when isSameAttempt && now.Phase == MovePhase.Moving => wanted,
             MovePhase.Sealed when isSameAttempt && now.Phase == MovePhase.Paused => wanted,
-            MovePhase.Open => wanted,
+            MovePhase.Open when isLater || wanted.Attempt >= now.Attempt => wanted,
             _ => null,
         };
     }

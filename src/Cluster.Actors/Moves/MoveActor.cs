@@ -35,7 +35,8 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
             return;
         }
 
-        if (ended.Failure is not (null or OperationCanceledException)) _log.Error(ended.Failure, "the driver of a move has failed, and starts again");
+        if (ended.Failure is not (null or OperationCanceledException))
+            _log.Error(ended.Failure, "the driver of a move has failed, and starts again");
         if (ended.Client == _driver?.Client) _driver = null;
     }
 
@@ -58,10 +59,11 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
 
     private void Start(ShardLayout first)
     {
-        var client = new MoveClient(shards.Router, node.Time, static next => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), next, false));
+        var client = new MoveClient(shards.Router, node.Time, static next => Task.Run(next));
         var driver = new MoveDriver(client, first.Map, Newest, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]));
         _driver = (first.Map.Moves, client);
-        Task.Run(RunAsync).PipeTo(Self, success: () => new Ended(client, null), failure: failure => new Ended(client, failure.GetBaseException()));
+        Task.Run(RunAsync).PipeTo(
+            Self, success: () => new Ended(client, null), failure: failure => new Ended(client, failure.GetBaseException()));
 
         ShardLayout Newest() => node.Topology?.Content.Layout is { } now && now.Map.Moves == first.Map.Moves ? now : first;
 

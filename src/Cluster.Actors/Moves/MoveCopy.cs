@@ -13,6 +13,9 @@ namespace Cluster.Actors.Moves;
 /// <param name="begun">The first parent's mark.</param>
 internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, MoveMark begun)
 {
+    /// <summary>Longer than a failover. A shard that stays away must not keep the others paused.</summary>
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(3);
+
     private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes);
     private readonly Dictionary<int, long> _replayed = [];
 
@@ -21,6 +24,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
 
     private readonly long _began = client.Time.GetTimestamp();
     private long _scannedBytes;
+    private long? _pausedAt;
 
     /// <summary>Returns when all parents are paused, and the children have their keys.</summary>
     public async Task RunAsync()
@@ -30,6 +34,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
         await AwaitArchiveAsync().ConfigureAwait(false);
 
+        _pausedAt = client.Time.GetTimestamp();
         var pausing = map.Parents.Select(parent => MarkAsync(parent, begun with { Phase = MovePhase.Paused }));
         var paused = await Task.WhenAll(pausing).ConfigureAwait(false);
         var rests = await Task.WhenAll(map.Parents.Select(ReadLogAsync)).ConfigureAwait(false);
@@ -39,7 +44,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         await WriteAsync().ConfigureAwait(false);
 
         var (had, have) = (paused.Sum(static parent => parent.Number), _children.Values.Sum(static child => child.Number));
-        if (had != have) throw new MoveRefusedException($"the copy has {have} keys in place of {had}: run `cluster verify`"); // K3
+        if (had != have) throw new MoveRefusedException($"the copy has {have} keys in place of {had}: run `cluster verify`"); // M32
     }
 
     private async Task WipeAsync(int child)
@@ -140,12 +145,16 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
 
     private async Task<MoveReply> AskAsync(int shard, MoveRequest request)
     {
-        var reply = await client.AskAsync(shard, request, ThrowIfCancelled).ConfigureAwait(false);
-        return reply.Objection.Length > 0 && !layout().IsForced ? throw new MoveRefusedException(MoveDriver.Objecting(reply.Objection)) : reply;
+        var reply = await client.AskAsync(shard, request, ThrowIfOver).ConfigureAwait(false);
+        return reply.Objection.Length > 0 && !layout().IsForced
+            ? throw new MoveRefusedException(MoveDriver.Objecting(reply.Objection))
+            : reply;
     }
 
-    private void ThrowIfCancelled()
+    private void ThrowIfOver()
     {
         if (layout().Cancellation is { Length: > 0 } reason) throw new MoveRefusedException(reason);
+        if (_pausedAt is { } pause && client.Time.GetElapsedTime(pause) > PauseMax)
+            throw new CopyBrokenException("a shard has not answered during the pause");
     }
 }

@@ -53,7 +53,8 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
             first = await MarkAsync(map.Parents[0], next).ConfigureAwait(false);
             if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
             // The seal was fenced, or the copy broke. Paused parents must not wait for the pause between attempts.
-            if (next.Phase != MovePhase.Moving) first = await MarkAsync(map.Parents[0], new(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
+            if (next.Phase != MovePhase.Moving)
+                first = await MarkAsync(map.Parents[0], new(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
             if (first.Mark.Phase != MovePhase.Moving) continue;
             await MarkAllAsync(map.Parents, first.Mark).ConfigureAwait(false);
             await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
@@ -70,12 +71,12 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
     private async Task OpenChildrenAsync(MoveReply[] parents)
     {
         var decided = parents[0].Mark;
-        Invariant.Check(Array.TrueForAll(parents, static parent => parent.Mark.Phase == MovePhase.Sealed), "K1: all parents are sealed");
+        Invariant.Check(Array.TrueForAll(parents, static parent => parent.Mark.Phase == MovePhase.Sealed), "M30: all parents are sealed");
         long horizon = parents.Max(static parent => BinaryPrimitives.ReadInt64LittleEndian(parent.Body.Span));
         var ready = new MoveMark(MovePhase.Ready, decided.Move, decided.Attempt, Horizon: horizon);
         var children = await Task.WhenAll(map.Children.Select(child => MarkAsync(child, ready, SlotsFor(child)))).ConfigureAwait(false);
         Invariant.Check(Array.TrueForAll(children, static child => child.Mark.Phase is not (MovePhase.None or MovePhase.Filling)),
-            "K3: all children have the sealed copy");
+            "M30: all children have the sealed copy");
         await MarkAllAsync(map.Children, ready with { Phase = MovePhase.Open }).ConfigureAwait(false);
 
         byte[] SlotsFor(int child)
@@ -86,7 +87,8 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
         }
     }
 
-    private Task<MoveReply[]> MarkAllAsync(IEnumerable<int> shards, MoveMark mark) => Task.WhenAll(shards.Select(shard => MarkAsync(shard, mark)));
+    private Task<MoveReply[]> MarkAllAsync(IEnumerable<int> shards, MoveMark mark) =>
+        Task.WhenAll(shards.Select(shard => MarkAsync(shard, mark)));
 
     /// <summary>Waits out a full disk too: there is no other way to end the move.</summary>
     private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, byte[]? body = null)

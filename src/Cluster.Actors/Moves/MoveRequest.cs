@@ -40,7 +40,8 @@ internal readonly record struct CopyCursor(int Directory, uint Position = 0, ulo
 /// <param name="Lsn">The last record that the driver has read from this parent, or that the archive must have of this child.</param>
 /// <param name="BytesMax">A reply ends with the record or key that passes this.</param>
 internal sealed record MoveRequest(
-    MoveStep Step, MoveMark Mark = default, long Lsn = 0, CopyCursor Cursor = default, int BytesMax = 0, ReadOnlyMemory<byte> Body = default)
+    MoveStep Step, MoveMark Mark = default, long Lsn = 0, CopyCursor Cursor = default, int BytesMax = 0,
+    ReadOnlyMemory<byte> Body = default)
 {
     /// <summary>The body is valid while the batch is held.</summary>
     public static MoveRequest Of(CommandBatch batch)

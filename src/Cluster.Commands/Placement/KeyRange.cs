@@ -4,7 +4,9 @@ namespace Cluster.Commands;
 
 /// <summary>The keys of one shard. They never change: a move puts other shards in its place (docs/design/moves.md).</summary>
 /// <param name="Whole">A bit for each database of which it has all keys.</param>
-/// <param name="Spread">A bit for each database of which it has the hash slots from <paramref name="First"/> to <paramref name="Last"/>.</param>
+/// <param name="Spread">
+/// A bit for each database of which it has the hash slots from <paramref name="First"/> to <paramref name="Last"/>.
+/// </param>
 public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, int Last)
 {
     internal const ushort AllDatabases = ushort.MaxValue;
@@ -31,7 +33,8 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
     public bool Owns(int database, int slot) => SlotsOf(database) is var (first, last) && first <= slot && slot <= last;
 
     /// <summary>The last is below the first if it has nothing of the database.</summary>
-    public (int First, int Last) SlotsOf(int database) => HasWhole(database) ? (0, HashSlot.Count - 1) : Has(database) ? (First, Last) : (0, -1);
+    public (int First, int Last) SlotsOf(int database) =>
+        HasWhole(database) ? (0, HashSlot.Count - 1) : Has(database) ? (First, Last) : (0, -1);
 
     public bool Overlaps(KeyRange other, int database) =>
         Math.Max(SlotsOf(database).First, other.SlotsOf(database).First) <= Math.Min(SlotsOf(database).Last, other.SlotsOf(database).Last);
@@ -45,7 +48,8 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
 
     /// <summary>For people: "slots 0-5461 of database 0, and databases 1-15".</summary>
     public override string ToString() => Spread == 0 ? TextOf(Whole)
-        : string.Create(CultureInfo.InvariantCulture, $"slots {First}-{Last} of {TextOf(Spread)}{(Whole == 0 ? "" : ", and " + TextOf(Whole))}");
+        : string.Create(CultureInfo.InvariantCulture, $"slots {First}-{Last} of {TextOf(Spread)}")
+            + (Whole == 0 ? "" : ", and " + TextOf(Whole));
 
     private static string TextOf(int databases)
     {
@@ -53,7 +57,8 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
         for (int first = 0, last; first < Databases.Count; first = last + 1)
         {
             for (last = first; (databases >> last & 3) == 3;) last++;
-            if ((databases >> first & 1) != 0) runs.Add(string.Create(CultureInfo.InvariantCulture, $"{first}{(last > first ? -last : null)}"));
+            if ((databases >> first & 1) != 0)
+                runs.Add(string.Create(CultureInfo.InvariantCulture, $"{first}{(last > first ? -last : null)}"));
         }
 
         return (int.PopCount(databases) == 1 ? "database " : "databases ") + string.Join(",", runs);

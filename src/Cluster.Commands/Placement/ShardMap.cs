@@ -95,7 +95,8 @@ internal sealed class ShardMap
     /// <summary>Null if the database is spread over several shards.</summary>
     public int? OnlyShardOf(int database) => _wholeIn[database] is >= 0 and var shard ? shard : null;
 
-    public int ShardOf(int database, ReadOnlySpan<byte> name) => _wholeIn[database] is >= 0 and var shard ? shard : _bySlot[HashSlot.Of(name)];
+    public int ShardOf(int database, ReadOnlySpan<byte> name) =>
+        _wholeIn[database] is >= 0 and var shard ? shard : _bySlot[HashSlot.Of(name)];
 
     public int ShardOf(int database, int slot) => _wholeIn[database] is >= 0 and var shard ? shard : _bySlot[slot];
 
@@ -130,7 +131,8 @@ internal sealed class ShardMap
         var kept = Serving.Select(shard => Shards[shard].Keys).Intersect(ranges).ToHashSet();
         return new ShardMap(
         [
-            .. Shards.Select(shard => shard.Life == ShardLife.Serving && !kept.Contains(shard.Keys) ? shard with { LeftIn = Moves + 1 } : shard),
+            .. Shards.Select(shard =>
+                shard.Life == ShardLife.Serving && !kept.Contains(shard.Keys) ? shard with { LeftIn = Moves + 1 } : shard),
             .. ranges.Where(keys => !kept.Contains(keys)).Select(keys => new MappedShard(keys, ShardLife.Planned, Moves + 1)),
         ]);
     }
@@ -146,5 +148,6 @@ internal sealed class ShardMap
 
     private ShardMap With(Func<MappedShard, MappedShard> change) => new([.. Shards.Select(change)]);
 
-    private ImmutableArray<int> Where(Func<MappedShard, bool> test) => [.. Enumerable.Range(0, Shards.Length).Where(shard => test(Shards[shard]))];
+    private ImmutableArray<int> Where(Func<MappedShard, bool> test) =>
+        [.. Enumerable.Range(0, Shards.Length).Where(shard => test(Shards[shard]))];
 }

@@ -133,7 +133,8 @@ internal sealed class HostedShards : NodeShards
     {
         Archive?.FinishAsync().GetAwaiter().GetResult();
         Task.WaitAll([.. _local.Values.Select(shard => shard.CloseAsync())]);
-        Task.WhenAll(_deletions.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult(); // Failures are logged.
+        // Their failures are logged.
+        Task.WhenAll(_deletions.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         Archive?.DisposeAsync().AsTask().GetAwaiter().GetResult();
         _ticker.Dispose();
         _workers.Dispose();

@@ -28,12 +28,14 @@ internal enum MovePhase : byte
 }
 
 /// <summary>
-/// The value of the system key that holds a shard's <see cref="MovePhase"/> (docs/formats/move.md). The phase is in the value's length, which
-/// the directory knows. So no command waits for the disk to learn it, and a truncation or snapshot needs no code for it.
+/// The value of the system key that holds a shard's <see cref="MovePhase"/> (docs/formats/move.md). The phase is in the value's length,
+/// which the directory knows. So no command waits for the disk to learn it, and a truncation or snapshot needs no code for it.
 /// </summary>
 /// <param name="Move">The move's number in the topology.</param>
 /// <param name="Attempt">Rises with each new start of that move's copy. It fences the earlier ones.</param>
-/// <param name="Sequence">For Filling, how many parts of the copy it has. Otherwise the mark's LSN, but a child's Open keeps that of Ready.</param>
+/// <param name="Sequence">
+/// For Filling, how many parts of the copy it has. Otherwise the mark's LSN, but a child's Open keeps that of Ready.
+/// </param>
 /// <param name="Horizon">Sessions that were born up to then may have written to a parent of this shard.</param>
 internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt = 0, long Sequence = 0, long Horizon = 0)
 {
@@ -45,7 +47,8 @@ internal readonly record struct MoveMark(MovePhase Phase, int Move, long Attempt
 
     public static ReadOnlySpan<byte> Key => KeyBytes;
 
-    public static MovePhase PhaseOf(in KeyLookup mark) => mark.Found ? (MovePhase)(mark.ValueLength(KeyBytes.Length) - FieldBytes) : MovePhase.None;
+    public static MovePhase PhaseOf(in KeyLookup mark) =>
+        mark.Found ? (MovePhase)(mark.ValueLength(KeyBytes.Length) - FieldBytes) : MovePhase.None;
 
     public static MoveMark Read(ReadOnlySpan<byte> value) => new(
         (MovePhase)(value.Length - FieldBytes), BinaryPrimitives.ReadInt32LittleEndian(value),

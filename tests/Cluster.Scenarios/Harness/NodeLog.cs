@@ -11,8 +11,12 @@ internal sealed class NodeLog(string name)
 
     private readonly List<string> _lines = [];
 
+    /// <summary>Raised on the thread that reads the process's output.</summary>
+    public event Action<string>? Added;
+
     public void Add(string line)
     {
+        Added?.Invoke(line);
         lock (_lines) _lines.Add($"{Stopwatch.GetElapsedTime(Begin).TotalSeconds,8:F3} {name} | {line}");
     }
 

@@ -22,7 +22,7 @@ internal readonly record struct Reply(ReplyKind Kind, string Text, Reply[]? Item
     /// <summary>True for an error that guarantees that the command was not and never will be appended.</summary>
     public bool IsDefiniteRefusal =>
         Kind == ReplyKind.Error && Text.Split(' ')[0] is "MOVED" or "CLUSTERDOWN" or "TRYAGAIN" or "READONLY" or "LOADING" or "NOREPLICAS"
-            or "MISCONF" or "OOM" or "EXECABORT";
+            or "MISCONF" or "OOM" or "EXECABORT" or "SESSIONMOVED";
 
     public bool IsUnknownOutcome => Kind == ReplyKind.Error && Text.StartsWith("UNKNOWN ", StringComparison.Ordinal);
 

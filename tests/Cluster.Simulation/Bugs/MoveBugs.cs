@@ -51,12 +51,21 @@ internal sealed class MoveBugs(SeamBug bug)
                 }
 
                 break;
-            case (SeamBug.WatchOfParentPasses, CommandBatch batch) when gate.BornIn > 0 && batch[0].Kind == CommandKind.Transaction:
+            case (SeamBug.WatchOfParentPasses, CommandBatch { Count: > 0 } batch)
+                when gate.BornIn > 0 && batch[0].Kind == CommandKind.Transaction:
                 var watch = Writable(batch.Value(0))[(TransactionReader.HeaderBytes + sizeof(int))..];
                 BinaryPrimitives.WriteInt64LittleEndian(watch, BinaryPrimitives.ReadInt64LittleEndian(watch) | gate.WatchTag);
                 break;
             case (SeamBug.MarkersDropped or SeamBug.OwnersCollide, MoveRead { Request: not null } read):
                 EditCopy(Writable(PrivateState.BodyOf(read).Span));
+                break;
+            case (SeamBug.PendingRecordCopied, MoveRead { Request.Step: MoveStep.ReadLog } read):
+                for (var lsn = new Lsn(read.Through).Next; lsn <= replica.Checker.Log.Last.Lsn; lsn = lsn.Next)
+                {
+                    if (replica.Checker.Log[lsn] is { Operations: { Length: > 0 } pending, Mark: null })
+                        PrivateState.BodyOf(read) = (byte[])[.. read.Body.Span, .. BitConverter.GetBytes(pending.Length), .. pending];
+                }
+
                 break;
         }
     }
@@ -70,6 +79,8 @@ internal sealed class MoveBugs(SeamBug bug)
             gate.Mark = mark with { Horizon = 0 };
         if ((bug, gate.Phase) is (SeamBug.PauseIgnored, MovePhase.Paused) or (SeamBug.ChildExpiresEarly, MovePhase.Filling))
             PrivateState.PhaseOf(gate) = MovePhase.Open;
+        if (bug == SeamBug.SentAwayBeforeSeal && gate.Phase is MovePhase.Paused or MovePhase.Sealed)
+            PrivateState.CommittedOf(gate) = MovePhase.Sealed;
         if (bug != SeamBug.ReadAfterSeal)
             return;
         if (queue.Reader is { } reader)
@@ -78,9 +89,11 @@ internal sealed class MoveBugs(SeamBug bug)
             (queue.Reader, reader.ConfirmedUntil) = (reader, replica.Core.ConfirmedUntil);
     }
 
-    private static Span<byte> Writable(ReadOnlySpan<byte> bytes) => MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(bytes), bytes.Length);
+    private static Span<byte> Writable(ReadOnlySpan<byte> bytes) =>
+        MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(bytes), bytes.Length);
 
-    private static MoveRequest? RequestIn(CommandBatch batch) => batch[0].Kind == CommandKind.Move ? MoveRequest.Of(batch) : null;
+    private static MoveRequest? RequestIn(CommandBatch batch) =>
+        batch.Count > 0 && batch[0].Kind == CommandKind.Move ? MoveRequest.Of(batch) : null;
 
     private MoveGate? GateOf(SimulatedReplica replica) =>
         Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;

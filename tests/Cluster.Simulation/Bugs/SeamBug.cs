@@ -125,11 +125,17 @@ internal enum SeamBug : byte
     /// <summary>Moves: a connection resubmits deferred commands while earlier ones are in flight.</summary>
     RerouteOvertakes,
 
-    /// <summary>K2: a paused shard goes on serving until its seal is committed.</summary>
+    /// <summary>M31: a paused shard goes on serving until its seal is committed.</summary>
     PauseIgnored,
 
-    /// <summary>K2: connections still read the keys of a sealed shard themselves.</summary>
+    /// <summary>M31: connections still read the keys of a sealed shard themselves.</summary>
     ReadAfterSeal,
+
+    /// <summary>M31: a parent sends commands away before its seal is committed.</summary>
+    SentAwayBeforeSeal,
+
+    /// <summary>M32: the replay takes records that are not committed.</summary>
+    PendingRecordCopied,
 
     /// <summary>Moves: a child takes the part of a deposed driver.</summary>
     DeposedDriverAccepted,
@@ -137,7 +143,7 @@ internal enum SeamBug : byte
     /// <summary>Moves: the replay drops garbage markers.</summary>
     MarkersDropped,
 
-    /// <summary>K4: a child sweeps expired keys during the copy.</summary>
+    /// <summary>M33: a child sweeps expired keys during the copy.</summary>
     ChildExpiresEarly,
 
     /// <summary>Moves: the pages of two parents keep their owners.</summary>

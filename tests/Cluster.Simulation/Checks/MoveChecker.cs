@@ -5,7 +5,7 @@ using Cluster.Storage.Keys;
 
 namespace Cluster.Simulation.Checks;
 
-/// <summary>K1 to K4, on the committed logs. It replays them by the formats' pages, and shares no code with the copy.</summary>
+/// <summary>M30 to M33, on the committed logs. It replays them by the formats' pages, and shares no code with the copy.</summary>
 internal sealed class MoveChecker(SimulatedWorld world)
 {
     private readonly Dictionary<int, MoveMark> _marks = [];
@@ -112,7 +112,8 @@ internal sealed class MoveChecker(SimulatedWorld world)
             var parts = pages[owner].Select(page => $"{page.Key[20..]} {page.Value.ExpiresAt} " + (page.Value.ExpiresAt == 0
                 ? TextOf(page.Value.Value)
                 : $"{log.Last.Spaces.IndexOf(SpaceKeys.SpaceOf(page.Value.Value))} {TextOf(SpaceKeys.NameOf(page.Value.Value))}"));
-            content.Add((database, TextOf(SpaceKeys.NameOf(key)), $"{tag} {expiresAt} {head.Remove(Math.Min(2, head.Length), owner.Length)} {string.Join(' ', parts)}"));
+            content.Add((database, TextOf(SpaceKeys.NameOf(key)),
+                $"{tag} {expiresAt} {head.Remove(Math.Min(2, head.Length), owner.Length)} {string.Join(' ', parts)}"));
         }
 
         return content;

@@ -25,7 +25,9 @@ internal sealed class PageChecker(SimulatedWorld world)
         if (record.Pages.Count == 0 && _heads.Count == 0 && record.Mark is null)
             return;
         // A copy is whole only at its end.
-        HashSet<PageOwner> touched = record.Mark?.Phase == MovePhase.Ready ? [.. _pageCounts.Keys, .. _heads.Values.Select(head => head.Owner)] : [];
+        HashSet<PageOwner> touched = record.Mark?.Phase == MovePhase.Ready
+            ? [.. _pageCounts.Keys, .. _heads.Values.Select(head => head.Owner)]
+            : [];
         foreach (var change in record.Changes.Concat(record.Numbered.Select(static key => key.Change)))
         {
             if (_heads.Remove(change.Key, out var old))

@@ -19,7 +19,8 @@ internal sealed class WriteChecker(SimulatedWorld world, long watchTag)
 
     public void Committed(SeenRecord record)
     {
-        if (record is not { Change: { } change, Mark: null } || world.Clients.History[change.Key] is not { Workload: KeyWorkload.Register } key)
+        if (record is not { Change: { } change, Mark: null }
+            || world.Clients.History[change.Key] is not { Workload: KeyWorkload.Register } key)
             return;
         if (change.Value is not null)
             Written(record, WriterOf(record, change));

@@ -33,6 +33,9 @@ internal static class PrivateState
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Phase>k__BackingField")]
     public static extern ref MovePhase PhaseOf(MoveGate gate);
 
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Committed>k__BackingField")]
+    public static extern ref MovePhase CommittedOf(MoveGate gate);
+
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Body>k__BackingField")]
     public static extern ref ReadOnlyMemory<byte> BodyOf(MoveRead read);
 

@@ -34,7 +34,8 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
 
     private async Task RunAsync(ShardLayout first)
     {
-        var client = new MoveClient(process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next)));
+        var client = new MoveClient(
+            process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next)));
         _driver = (first.Map.Moves, client);
         world.Coverage.Drivers++;
         try

@@ -16,7 +16,8 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
     public ShardLayout Layout { get; private set; } = new(ShardMap.Initial(world.DataShards));
 
     public MoveSettings Settings { get; } = new(
-        (int)random.Between(200, 4000), TimeSpan.FromMilliseconds(random.Between(0, 300)), TimeSpan.FromMilliseconds(50));
+        (int)random.Between(200, 4000), TimeSpan.FromMilliseconds(random.Between(0, random.Chance(0.5) ? 300 : 3000)),
+        TimeSpan.FromMilliseconds(50));
 
     public MoveChecker Checker => field ??= new MoveChecker(world);
 
@@ -55,7 +56,8 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
             return;
         // Database 2 may get a shard of its own.
         int apart = random.Chance(0.3) ? 1 << 2 : 0, shards = (int)random.Between(1, apart == 0 ? 3 : 2);
-        KeyRange[] ranges = [.. Even(shards, KeyRange.AllDatabases & ~1 & ~apart), .. apart == 0 ? [] : new[] { KeyRange.Of(apart, 0, 0, 0) }];
+        KeyRange[] ranges =
+            [.. Even(shards, KeyRange.AllDatabases & ~1 & ~apart), .. apart == 0 ? [] : new[] { KeyRange.Of(apart, 0, 0, 0) }];
         if (map.WithMoveTo(ranges) is not { IsMoving: true } planned)
         {
             Plan();

@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// What a shard's phase allows its clients (docs/design/moves.md). Owned by the shard's actor.
-/// Invariant K2: from the append of a pause on, the leader evaluates nothing. It sends commands away only once the seal is committed.
+/// M31: from the append of a pause on, the leader evaluates nothing. It sends commands away only once the seal is committed.
 /// </summary>
 internal sealed class MoveGate
 {
@@ -44,7 +44,9 @@ internal sealed class MoveGate
 
     public bool IsSealed => Committed == MovePhase.Sealed;
 
-    /// <summary>Tells apart the watches of different shards, whose terms and LSNs may be equal. 0 in a shard of the first topology.</summary>
+    /// <summary>
+    /// Tells apart the watches of different shards, whose terms and LSNs may be equal. 0 in a shard of the first topology.
+    /// </summary>
     public long WatchTag => BornIn == 0 ? 0 : (_shard + 1L) << WatchToken.TagShift;
 
     public KeyLookup Find() => _store.Find(_mark);

@@ -104,7 +104,8 @@ internal sealed class MoveKeeper(
             new MoveReply(gate.Mark!.Value, commit, read.Through, read.Cursor, gate.Objection, read.Body).SetIn(batch);
             if (read.Request is { Step: MoveStep.ReadLog } asked && gate.Phase == MovePhase.Moving)
             {
-                gate.HoldsWrites = read.Body.Length >= asked.BytesMax && commit - read.Through > RepliesBehindMax * (read.Through - asked.Lsn);
+                gate.HoldsWrites = read.Body.Length >= asked.BytesMax
+                    && commit - read.Through > RepliesBehindMax * (read.Through - asked.Lsn);
                 DueAt = gate.HoldsWrites ? now + SilenceMicros : long.MaxValue;
             }
         }
@@ -122,7 +123,8 @@ internal sealed class MoveKeeper(
 
     private void Take(CommandBatch batch, MoveRequest request, MoveMark mark, long now)
     {
-        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next && !TryAppend(batch, next, request.Body, now))
+        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next
+            && !TryAppend(batch, next, request.Body, now))
         {
             batch.Complete();
             return;
@@ -130,8 +132,8 @@ internal sealed class MoveKeeper(
 
         long keys = 0;
         for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
-        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, gate.Phase == MovePhase.Sealed ? Bequest() : default)
-            .SetIn(batch);
+        byte[]? bequest = gate.Phase == MovePhase.Sealed ? Bequest() : null;
+        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, bequest).SetIn(batch);
         waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
     }
 
@@ -144,7 +146,9 @@ internal sealed class MoveKeeper(
         return to.ToArray();
     }
 
-    /// <summary>On false the batch has an error. A crash between two of its records leaves the old mark, so the driver asks again.</summary>
+    /// <summary>
+    /// On false the batch has an error. A crash between two of its records leaves the old mark, so the driver asks again.
+    /// </summary>
     private bool TryAppend(CommandBatch batch, MoveMark mark, ReadOnlyMemory<byte> body, long now)
     {
         var term = context.Leadership.Term;
@@ -177,7 +181,8 @@ internal sealed class MoveKeeper(
         if (mark.Phase == MovePhase.Paused) executor.AbandonLongCommand();
         if (mark.Phase == MovePhase.Open && mark.Move == gate.BornIn) blocked.Lines?.GatherFrom(now);
         if (mark.Phase != MovePhase.Filling || mark.Sequence == 0)
-            context.Journal.Info("move {Move}: {Phase} at LSN {Lsn}", mark.Move, mark.Phase.ToString().ToLowerInvariant(), result.Lsn.Value);
+            context.Journal.Info(
+                "move {Move}: {Phase} at LSN {Lsn}", mark.Move, mark.Phase.ToString().ToLowerInvariant(), result.Lsn.Value);
         return true;
     }
 

@@ -24,7 +24,8 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
     private readonly List<ValueLocation> _found = [];
     private readonly Dictionary<uint, ValuePin> _pins = [];
 
-    private MoveRead(ShardStore store, MoveRequest? request, IShardMailbox mailbox) => (_store, Request, _mailbox) = (store, request, mailbox);
+    private MoveRead(ShardStore store, MoveRequest? request, IShardMailbox mailbox) =>
+        (_store, Request, _mailbox) = (store, request, mailbox);
 
     /// <summary>Null if it reads the value of the shard's mark.</summary>
     public MoveRequest? Request { get; }
@@ -95,7 +96,8 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
         long bytes = 0;
         for (int i = 0; i < keys.Count && keys[i].Position < end; i++)
         {
-            if (bytes > 0 && bytes + keys[i].Location.Length > request.BytesMax && keys[i].Position > keys[i - 1].Position) end = keys[i].Position;
+            if (bytes > 0 && bytes + keys[i].Location.Length > request.BytesMax && keys[i].Position > keys[i - 1].Position)
+                end = keys[i].Position;
             else Pin(keys[i].Location);
             bytes += keys[i].Location.Length;
         }

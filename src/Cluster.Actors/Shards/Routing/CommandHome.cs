@@ -80,7 +80,8 @@ internal static class CommandHome
                 for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
                     home = Join(home, OfKey(map, reader.Database, reader.Key));
                 var commands = CommandsOf(batch, index);
-                for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++) home = Join(home, OfKeys(commands, i, map));
+                for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++)
+                    home = Join(home, OfKeys(commands, i, map));
                 commands.Release();
                 return home;
             default:

@@ -128,8 +128,10 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
     private async Task RunEverywhereAsync(int index)
     {
         var (command, keys) = (batch[index], _map[_from].Keys);
-        bool isOneDatabase = command.Kind == CommandKind.Count || (command.Kind == CommandKind.FlushAll && command.Flags != CommandFlags.None);
-        var parts = _map.Serving.Where(shard => isOneDatabase ? keys.Overlaps(_map[shard].Keys, command.Database) : keys.Overlaps(_map[shard].Keys))
+        bool isOneDatabase = command.Kind == CommandKind.Count
+            || (command.Kind == CommandKind.FlushAll && command.Flags != CommandFlags.None);
+        var parts = _map.Serving
+            .Where(shard => isOneDatabase ? keys.Overlaps(_map[shard].Keys, command.Database) : keys.Overlaps(_map[shard].Keys))
             .ToDictionary(static shard => shard, _ => NewBatch());
         foreach (var part in parts.Values) part.AddCopy(batch, index);
         await Task.WhenAll(parts.Select(part => SendAsync(part.Key, part.Value))).ConfigureAwait(false);
@@ -173,7 +175,8 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
     private bool TryFail(int index, IReadOnlyCollection<CommandBatch> parts)
     {
         if (parts.FirstOrDefault(static part => part.ReplyTo(0).Kind == ReplyKind.Error) is not { } failed) return false;
-        if (batch[index].IsWrite && parts.Any(static part => part.ReplyTo(0).Kind != ReplyKind.Error || part.ReplyBytes(0).StartsWith("UNKNOWN "u8)))
+        if (batch[index].IsWrite
+            && parts.Any(static part => part.ReplyTo(0).Kind != ReplyKind.Error || part.ReplyBytes(0).StartsWith("UNKNOWN "u8)))
             batch.SetUnknown(index, failed.Shard, 0, 0);
         else batch.CopyReply(index, failed, 0);
         return true;

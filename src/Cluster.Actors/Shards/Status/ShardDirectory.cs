@@ -234,7 +234,8 @@ public sealed class ShardDirectory
     /// <summary>One caller at a time, and before <see cref="ShardRouter.Adopt"/>.</summary>
     internal void Adopt(ShardMap map)
     {
-        _cells = [.. _cells, .. Enumerable.Range(_cells.Length, map.Shards.Length + 1 - _cells.Length).Select(static at => new ShardCell(at - 1))];
+        var added = Enumerable.Range(_cells.Length, map.Shards.Length + 1 - _cells.Length).Select(static at => new ShardCell(at - 1));
+        _cells = [.. _cells, .. added];
         _map = map;
     }
 

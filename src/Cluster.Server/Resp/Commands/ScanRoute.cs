@@ -31,7 +31,8 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
             return (given.Shard == only ? given with { Scope = 0 } : new ScanCursor(0, 0, only), default);
         var at = given == default ? First() : given;
         if (at.Scope != 0 && at.Scope != TermChecksum()) at = default; // I3
-        if (!Visits(map, at.Shard)) at = StartOf(map, at.Shard, scope: 0) is var next && next != default ? next : StartOf(map, 0, scope: 0); // I4
+        if (!Visits(map, at.Shard))
+            at = StartOf(map, at.Shard, scope: 0) is var next && next != default ? next : StartOf(map, 0, scope: 0); // I4
         return (at, StartOf(map, at.Shard + 1, at.Scope));
     }
 

@@ -53,7 +53,7 @@ public sealed class MarkRulesTests
     [Fact]
     public void The_golden_mark_is_read_and_written_unchanged()
     {
-        byte[] golden = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "fixtures", "move-mark-v1", "ready.value"));
+        byte[] golden = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "move-mark-v1.value"));
         var mark = new MoveMark(MovePhase.Ready, 3, 0x0102030405, 77, 1_700_000_000_000);
 
         Assert.Equal(mark, MoveMark.Read(golden));

@@ -50,7 +50,8 @@ internal static class BugHunt
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
             (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },
             (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },
-            (_, SeamBug.TransferSkipsPendingReplies) => options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
+            (_, SeamBug.TransferSkipsPendingReplies or SeamBug.DeposedDriverAccepted) =>
+                options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
             (_, SeamBug.ReorderedReadReturned) => options with { Scenario = Scenario.LossyLinks, FaultMicros = 5_000_000 },
             _ => options,
         };

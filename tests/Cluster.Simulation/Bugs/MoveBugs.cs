@@ -36,9 +36,13 @@ internal sealed class MoveBugs(SeamBug bug)
             case (SeamBug.SealBeforeSession, CommandBatch { MayBeAppended: true } batch) when gate.IsSealed:
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1), Sequence = 1 };
                 break;
-            case (SeamBug.DeposedDriverAccepted, CommandBatch batch) when RequestIn(batch) is { Mark.Sequence: > 0 } request:
+            case (SeamBug.DeposedDriverAccepted, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Filling } request:
                 if (gate.Mark is { Phase: MovePhase.Filling } mark && request.Mark.Attempt < mark.Attempt)
-                    gate.Mark = request.Mark with { Sequence = request.Mark.Sequence - 1 };
+                {
+                    var place = batch.Value(0)[batch.Value(0).IndexOf(request.Mark.ToValue())..];
+                    (mark with { Sequence = mark.Sequence + 1 }).ToValue().CopyTo(Writable(place));
+                }
+
                 break;
             case (SeamBug.ChildOpensEarly, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Ready } request:
                 if (gate.Mark is not { Phase: MovePhase.Filling } || replica.Core is not { CanAppend: true } core)

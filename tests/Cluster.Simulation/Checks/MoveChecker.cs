@@ -36,6 +36,14 @@ internal sealed class MoveChecker(SimulatedWorld world)
             CheckOpening(map, shard, mark.Move);
     }
 
+    /// <summary>A node sends a command of this shard to other shards.</summary>
+    public void RoutedPast(int shard)
+    {
+        var map = world.Moves!.Layout.Map;
+        if (map.Is(shard, ShardLife.Serving) && !map.Parents.Any(IsSealed))
+            world.Fail($"a command of shard {shard} is sent away before the seal is committed");
+    }
+
     public void Ended(ShardMap map, bool isFinished)
     {
         foreach (int shard in isFinished ? map.Children : map.Parents)

@@ -113,6 +113,8 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
             return false;
         batch.Allowance = ReplyAllowance.Of(connection.Chain, ReplyAllowance.BytesMax);
         bool isMoved = !connection.Process.Router.Map.Is(shard, ShardLife.Serving) && batch.Blocked is null;
+        if (isMoved)
+            world.Moves.Checker.RoutedPast(shard);
         if (!isMoved && !connection.HasDeferred)
             return false;
         batch.Shard = shard;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.Serialization;
+using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Wire;
 
@@ -13,6 +14,7 @@ internal abstract class FieldValue
         if (type == typeof(bool) || type == typeof(string) || type == typeof(Guid)) return new PlainValue(type);
         if (type == typeof(int) || type == typeof(long) || type.IsEnum) return new NumberValue(type);
         if (type == typeof(ImmutableArray<Guid>)) return new GuidsValue();
+        if (type == typeof(TopologyContent)) return new TopologyValue(RecordShape.Of(type));
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
             return (FieldValue)Activator.CreateInstance(typeof(ListValue<>).MakeGenericType(type.GetGenericArguments()))!;
         if (type.IsClass && type.IsSealed && type.Assembly == typeof(FieldValue).Assembly) return new RecordValue(RecordShape.Of(type));
@@ -82,6 +84,35 @@ internal abstract class FieldValue
             var read = ImmutableArray.CreateBuilder<T>(list.Length);
             foreach (var element in list) read.Add((T)_element.Read(element ?? throw new SerializationException("an element is null")));
             return read.MoveToImmutable();
+        }
+    }
+
+    /// <summary>The layout is no parameter of the record. Without it a node would route as if no shard had ever moved.</summary>
+    private sealed class TopologyValue(RecordShape shape) : FieldValue
+    {
+        private const string LayoutName = "Layout";
+
+        public override object Write(object value)
+        {
+            var fields = shape.Write(value);
+            if (((TopologyContent)value).Layout is not { } layout) return fields;
+            using var to = new WireWriter();
+            layout.Write(to);
+            return new ControlFields([.. fields.Names, LayoutName], [.. fields.Values, Convert.ToBase64String(to.Written)]);
+        }
+
+        public override object Read(object value)
+        {
+            if (value is not ControlFields fields) throw Unexpected(typeof(ControlFields), value);
+            var content = (TopologyContent)shape.Read(fields);
+            if (Array.IndexOf(fields.Names, LayoutName) is not (>= 0 and var at)) return content;
+            if (fields.Values[at] is not string text) throw new SerializationException("a topology's layout is no text");
+            var from = new WireReader(Convert.FromBase64String(text));
+            var layout = ShardLayout.Read(ref from);
+            from.End();
+            return layout.Map.Shards.Length == content.ShardCount
+                ? content with { Layout = layout }
+                : throw new WireFormatException("a map for other shards");
         }
     }
 

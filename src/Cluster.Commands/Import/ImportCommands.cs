@@ -9,7 +9,8 @@ namespace Cluster.Commands;
 /// The shard's side of `cluster import` and `cluster export` (docs/design/import.md). The key of an IMPORT command only selects the shard.
 /// Invariants:
 ///   I1 a batch takes effect in one record with its cell's new number and note, or not at all;
-///   I2 it does so only with the newest token and only if the cell has the number that the batch expects.
+///   I2 it does so only with the newest token and only if the cell has the number that the batch expects;
+///   I3 no move takes a shard that is pinned. A move leaves token and cells behind, and so fences an importer that has not pinned yet.
 /// </summary>
 internal static class ImportCommands
 {
@@ -30,9 +31,13 @@ internal static class ImportCommands
     /// <summary>A shard deletes this cell before it evicts a key.</summary>
     public static readonly PageKey Seal = new(Owner, SealCell);
 
+    /// <summary>The system key that a shard has while an import is unfinished.</summary>
+    public static readonly byte[] Pin = [.. SystemKeys.Prefix, .. "import"u8];
+
     public static readonly DataCommand[] All =
     [
         new("import.claim", 3, Write | Removes | Alone, OneKey, "key token", "Makes a shard refuse all earlier importers.", Claim),
+        new("import.pin", 4, Write | Removes | Alone, OneKey, "key token 1|0", "Forbids or allows resharding of a shard.", SetPin),
         new("import.state", 3, ReadOnly | Alone, OneKey, "key cell", "Returns how far an import has come in a shard.", State),
         new("import.apply", -FirstStep, Write | Alone, OneKey, "key token cell previous number note [step ...]",
             "Runs a batch of an import exactly once.", Apply),
@@ -43,17 +48,47 @@ internal static class ImportCommands
 
     private static PageOwner Owner => new(0, 7);
 
+    /// <summary>Whether the key is the token or a cell.</summary>
+    public static bool IsPage(ReadOnlySpan<byte> key) => PageKey.Is(key) && key.StartsWith(Seal.Span[..^sizeof(uint)]);
+
     private static void Claim(ref CommandCall call)
     {
+        var mark = call.Keys.RentBuffer();
+        if (call.Keys.Staged.TryRead(MoveMark.Key, mark) && MoveMark.Read(mark.Span).Phase == MovePhase.Moving)
+        {
+            call.Fail("ERR the cluster is resharding: import when that has ended"u8);
+            return;
+        }
+
         call.Keys.Staged.Put(Token.Span, call[2]);
         call.Reply.Ok();
     }
 
+    /// <summary>It is a command of its own, because no record holds both a page and a system key.</summary>
+    private static void SetPin(ref CommandCall call)
+    {
+        bool pins = call.Number(3, most: 1) == 1;
+        if (!TryToken(ref call)) return;
+        if (pins) call.Keys.Staged.Put(Pin, []);
+        else if (call.Keys.Staged.TryRead(Pin, call.Keys.RentBuffer())) call.Keys.Staged.Delete(Pin);
+        call.Reply.Ok();
+    }
+
+    private static bool TryToken(ref CommandCall call)
+    {
+        var token = call.Keys.RentBuffer();
+        return !call.Keys.Staged.TryRead(Token.Span, token) ? call.Fail("FENCED the cluster was flushed or resharded during the import"u8)
+            : call[2].SequenceEqual(token.Span) || call.Fail("FENCED another import has taken over"u8);
+    }
+
+    /// <summary>Replies with the shard and its keys, and the cell's number and note.</summary>
     private static void State(ref CommandCall call)
     {
         var note = ReadCell(call.Keys, CellAt(ref call, 2), out long number, out _);
         call.Reply.ArrayHeader(3);
-        call.Reply.Integer(call.Keys.Staged.Shards);
+        var (whole, spread, first, last) = call.Keys.Staged.Range;
+        call.Reply.ArrayHeader(5);
+        foreach (int field in (ReadOnlySpan<int>)[call.Keys.Staged.Shard, whole, spread, first, last]) call.Reply.Integer(field);
         call.Reply.Integer(number);
         call.Reply.Bulk(note);
     }
@@ -63,10 +98,8 @@ internal static class ImportCommands
         var (keys, cell) = (call.Keys, CellAt(ref call, 3));
         long previous = call.Number(4, most: long.MaxValue - 1), number = call.Number(5, least: previous + 1);
         ReadCell(keys, cell, out long last, out long counted);
-        var token = keys.RentBuffer();
-        if (!keys.Staged.TryRead(Token.Span, token)) call.Fail("FENCED the cluster was flushed during the import"u8);
-        else if (!call[2].SequenceEqual(token.Span)) call.Fail("FENCED another import has taken over"u8);
-        else if (number == last) call.Reply.Integer(counted);
+        if (!TryToken(ref call)) return;
+        if (number == last) call.Reply.Integer(counted);
         else if (previous != last) call.Fail($"FENCED the shard has come to {last}, not to {previous}");
         else if (keys.MayEvict && call.Number(3) >= FirstLane) call.Fail(Evicts);
         else if (call[6].Length > NoteBytesMax) call.Fail($"ERR a note has at most {NoteBytesMax} bytes");

@@ -46,17 +46,17 @@ internal struct SortOptions
     }
 
     /// <summary>Whether a pattern lacks a fixed hash tag that leads to the destination's shard.</summary>
-    public static bool MayCrossShards(CommandArguments arguments, int shards)
+    public static bool MayCrossShards(CommandArguments arguments, int database, ShardMap shards)
     {
         List<int> keys = [1];
         FindDestination(arguments, keys);
-        for (int i = 2; shards > 1 && i + 1 < arguments.Count; i += 1 + ValuesOf(arguments, i))
+        for (int i = 2; shards.OnlyShardOf(database) is null && i + 1 < arguments.Count; i += 1 + ValuesOf(arguments, i))
         {
             var pattern = arguments[i + 1];
             int star = pattern.IndexOf((byte)'*'), open = pattern.IndexOf((byte)'{'), close = pattern.IndexOf((byte)'}');
             if (star < 0 || !(arguments.Is(i, "BY"u8) || arguments.Is(i, "GET"u8))) continue;
             bool hasTag = open >= 0 && close > open + 1 && (star < open || star > close);
-            if (!hasTag || Databases.ShardOf(0, pattern, shards) != Databases.ShardOf(0, arguments[keys[^1]], shards)) return true;
+            if (!hasTag || shards.ShardOf(database, pattern) != shards.ShardOf(database, arguments[keys[^1]])) return true;
         }
 
         return false;

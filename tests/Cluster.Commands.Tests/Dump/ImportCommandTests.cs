@@ -16,7 +16,7 @@ public class ImportCommandTests
         for (int i = 0; i < 2; i++) Assert.Equal(":1", _keys.Run($"IMPORT.APPLY k token 2 0 3 {{}} {Increment} {UnlessItExists}"));
         Assert.StartsWith("-FENCED", _keys.Run($"IMPORT.APPLY k token 2 0 1 half {Increment}"));
         Assert.StartsWith("-FENCED", _keys.Run($"IMPORT.APPLY k token 2 4 5 gap {Increment}"));
-        Assert.Equal(("$1 1", "*3 :1 :3 $2 {}"), (_keys.Run("GETDEL n"), _keys.Run("IMPORT.STATE k 2")));
+        Assert.Equal(("$1 1", "*3 *5 :0 :65535 :0 :0 :0 :3 $2 {}"), (_keys.Run("GETDEL n"), _keys.Run("IMPORT.STATE k 2")));
         Assert.Equal(
             File.ReadLines(Path.Combine(AppContext.BaseDirectory, "fixtures", "import-v1", "keys.hex")),
             _keys.Stored.Select(page => $"{Convert.ToHexString(page.Key)} {Convert.ToHexString(page.Value)}").Order());

@@ -48,7 +48,7 @@ internal static class FileImport
         }
 
         if (mirrors) claim.Finish();
-        else claim.RequireSealed(copy);
+        else claim.End(copy);
         options.Log.Say($"imported {loader.Keys - lane.Counted} keys, {done.Libraries - loader.KeptLibraries} function libraries and "
             + $"{done.Commands} commands{(loader.Expired > 0 ? $"; {loader.Expired} keys had expired" : "")}");
         if (lane.Counted + loader.KeptLibraries > 0)

@@ -10,5 +10,5 @@ internal sealed record ImportOptions(DatabaseMap Map, MoveLog Log, CancellationT
     public bool IsPartial { get; init; }
 
     /// <summary>Those of the cluster. A dry run without --into assumes the most.</summary>
-    public int Shards { get; init; } = HashSlot.Count;
+    public ShardMap Shards { get => field ??= ShardMap.Initial(HashSlot.Count); init; }
 }

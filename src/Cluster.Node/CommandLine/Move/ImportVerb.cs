@@ -126,8 +126,7 @@ internal sealed class ImportVerb
 
         string into = parsed.GetValue(_into) ?? throw new NodeRefusedException("--into HOST:PORT must name a node of the cluster");
         var cluster = new TargetCluster(into, "--into", log, stop);
-        using (var link = new TargetLink(cluster))
-            if (follows || !verifies) options = options with { Shards = (int)link.Call("IMPORT.STATE", "", 0)[0].Number };
+        if (follows || !verifies) options = options with { Shards = TargetShard.MapOf(TargetShard.FindAll(cluster)) };
         if (parsed.GetValue(_dryRun)) return DryRun(source!, servers, options);
         if (source is null) Finish(cluster, options);
         else if (servers is null && !verifies) FileImport.Run(source, cluster, options);

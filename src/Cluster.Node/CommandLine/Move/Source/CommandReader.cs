@@ -7,7 +7,7 @@ namespace Cluster.Node.CommandLine.Move;
 /// Reads the commands of an append-only file or of a replication stream, which have the same form. It takes care of those that change no
 /// data, and notes those that a cluster cannot run.
 /// </summary>
-internal sealed class CommandReader(ByteSource source, Inventory found, DatabaseMap map, int shards)
+internal sealed class CommandReader(ByteSource source, Inventory found, DatabaseMap map, ShardMap shards)
 {
     /// <summary>A batch adds a little to each command.</summary>
     private const int ArgumentsMax = RespLimits.ArgumentsMax - (1 << 16), BytesMax = RespLimits.CommandBytesMax - (20 << 20);
@@ -72,7 +72,7 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     {
         if (command is null || !command.Accepts(arguments.Count)) return $"the command {arguments.Text(0)} is not supported";
         if (_options.Refuses(command, arguments)) return $"an option of the command {arguments.Text(0)} is not supported";
-        if (command.Name == "sort" && map.Of(Selected) == 0 && SortOptions.MayCrossShards(arguments, shards))
+        if (command.Name == "sort" && map.Of(Selected) is { } database && SortOptions.MayCrossShards(arguments, database, shards))
             return $"a pattern of SORT can name keys of several shards, which needs a whole database (--db {Selected}:1)";
         for (var (at, end) = DatabasesIn(command, arguments); at < end; at++)
             if (NumberOf(arguments[at]) is var named && map.Of(named) is null) return DatabaseMap.Homeless(named);

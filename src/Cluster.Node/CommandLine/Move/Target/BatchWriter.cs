@@ -16,10 +16,11 @@ internal sealed class BatchWriter<TNote> : IDisposable where TNote : struct
     private long _number, _elements;
     private int _arguments;
 
-    public BatchWriter(TargetCluster cluster, byte[] tag, string token, int cell, int bytesAim = 0)
+    public BatchWriter(TargetCluster cluster, TargetShard shard, string token, int cell, int bytesAim = 0)
     {
-        (_link, _address, _bytesAim) = (new TargetLink(cluster), ["IMPORT.APPLY", tag, token, cell], bytesAim);
-        var state = _link.Call("IMPORT.STATE", tag, cell);
+        _link = new TargetLink(cluster) { Database = shard.Database };
+        (_address, _bytesAim) = (["IMPORT.APPLY", shard.Tag, token, cell], bytesAim);
+        var state = _link.Call("IMPORT.STATE", shard.Tag, cell);
         (_number, Note) = (state[1].Number, NoteIn(state));
     }
 

@@ -165,8 +165,8 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
         if (command.Name == "swapdb")
         {
             _database = (int)words[1];
-            if (Databases.OnlyShardOf(_database, lane.Shards.Length) != Databases.OnlyShardOf(target, lane.Shards.Length))
-                throw new StaleCopyException("SWAPDB names database 0, which is spread over the shards (see --db)");
+            if (_database != target && (lane.Claim.Map.OnlyShardOf(_database) ?? -1) != lane.Claim.Map.OnlyShardOf(target))
+                throw new StaleCopyException("SWAPDB names databases that are not both whole in one shard (see --db)");
             RunIn(ShardOf(default), words);
             return;
         }

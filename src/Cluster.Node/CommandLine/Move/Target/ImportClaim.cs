@@ -1,6 +1,6 @@
 namespace Cluster.Node.CommandLine.Move;
 
-/// <summary>An import of commands that has begun and not finished. Shard 0 stores it as JSON (docs/formats/import.md).</summary>
+/// <summary>An import of commands that has begun and not finished. The first shard stores it as JSON (docs/formats/import.md).</summary>
 /// <param name="Source">A path or HOST:PORT; null if there is no such import.</param>
 /// <param name="Owned">A bit for each database that mirrors the source, and bit 16 for the functions.</param>
 internal readonly record struct MoveRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing);
@@ -27,15 +27,10 @@ internal sealed class ImportClaim : IDisposable
         using var link = new TargetLink(cluster);
         var state = link.Call("IMPORT.STATE", "", 0); // The empty name has hash slot 0.
         Check(BatchWriter<MoveRecord>.NoteIn(state));
-        Tags = new byte[state[0].Number][];
-        for (int number = 0; Array.IndexOf(Tags, null) >= 0; number++)
-        {
-            byte[] tag = RespChannel.BytesOf($"{{{number}}}");
-            Tags[Databases.ShardOf(0, tag, Tags.Length)] ??= tag;
-        }
-
-        foreach (byte[] tag in Tags) link.Call("IMPORT.CLAIM", tag, Token);
-        _record = new BatchWriter<MoveRecord>(cluster, Tags[0], Token, cell: 0);
+        Shards = TargetShard.FindAll(cluster);
+        Map = TargetShard.MapOf(Shards);
+        foreach (var shard in Shards) shard.Claim(link, Token);
+        _record = new BatchWriter<MoveRecord>(cluster, Shards[0], Token, cell: 0);
         Check(Record);
         _owned = Record.Owned;
 
@@ -51,8 +46,10 @@ internal sealed class ImportClaim : IDisposable
 
     public string Token { get; } = Guid.NewGuid().ToString("N");
 
-    /// <summary>For each shard, a hash tag that leads to it.</summary>
-    public byte[][] Tags { get; }
+    public TargetShard[] Shards { get; }
+
+    /// <summary>Gives indexes of <see cref="Shards"/>.</summary>
+    public ShardMap Map { get; }
 
     public MoveRecord Record => _record.Note;
 
@@ -70,9 +67,10 @@ internal sealed class ImportClaim : IDisposable
         Clear(Enumerable.Range(0, Functions + 1).Where(Owns));
     }
 
-    /// <summary>Stores the name of a new copy in every shard. It stays there until the shard evicts a key.</summary>
+    /// <summary>Pins every shard, and stores the name of a new copy there. It stays until the shard evicts a key.</summary>
     public Guid Seal()
     {
+        Pin(isPinned: true);
         var copy = Guid.NewGuid();
         using var lane = new Lane(this, ImportCommands.SealCell);
         lane.Save(new SourcePosition { Copy = copy });
@@ -85,9 +83,12 @@ internal sealed class ImportClaim : IDisposable
         return Array.TrueForAll(lane.Shards, shard => shard.Note.Copy == copy);
     }
 
-    public void RequireSealed(Guid copy)
+    /// <summary>Allows resharding again, and fails unless the copy, if there is one, is still sealed.</summary>
+    public void End(Guid? copy)
     {
-        if (IsSealed(copy)) return;
+        bool isIntact = copy is null || IsSealed(copy.Value);
+        Pin(isPinned: false);
+        if (isIntact) return;
         throw new MoveException("the import has ended, but keys were evicted or replaced meanwhile: "
             + "set maxmemory-policy to noeviction, and import again with --flush") { IsFinal = true };
     }
@@ -113,7 +114,7 @@ internal sealed class ImportClaim : IDisposable
         foreach (int database in OwnedDatabases) lane.Release(database);
         var ended = Record;
         Store(default);
-        if (ended.Source is not null) RequireSealed(ended.Copy);
+        End(ended.Source is null ? null : ended.Copy);
     }
 
     /// <summary>For a FUNCTION command that may be repeated. It cannot be a step, so the token is checked first.</summary>
@@ -130,6 +131,17 @@ internal sealed class ImportClaim : IDisposable
     }
 
     public void Dispose() => _record.Dispose();
+
+    /// <summary>A move would leave the positions and the record behind, and held keys would never expire.</summary>
+    private void Pin(bool isPinned)
+    {
+        using var link = new TargetLink(Cluster);
+        foreach (var shard in Shards)
+        {
+            link.Database = shard.Database;
+            link.Call("IMPORT.PIN", shard.Tag, Token, isPinned ? 1 : 0);
+        }
+    }
 
     private int BitOfFree(int database)
     {

@@ -15,8 +15,8 @@ internal sealed class Lane : IDisposable
     public Lane(ImportClaim claim, int cell, int lanes = 1)
     {
         (Claim, _cell, Reader) = (claim, cell, new ClusterReader(claim.Cluster));
-        int bytes = Math.Clamp(MemoryBytes / lanes / claim.Tags.Length, 4 << 10, 512 << 10);
-        Shards = [.. claim.Tags.Select(tag => new BatchWriter<SourcePosition>(claim.Cluster, tag, claim.Token, cell, bytes))];
+        int bytes = Math.Clamp(MemoryBytes / lanes / claim.Shards.Length, 4 << 10, 512 << 10);
+        Shards = [.. claim.Shards.Select(shard => new BatchWriter<SourcePosition>(claim.Cluster, shard, claim.Token, cell, bytes))];
     }
 
     public ImportClaim Claim { get; }
@@ -27,12 +27,11 @@ internal sealed class Lane : IDisposable
 
     public long Counted => Shards.Sum(shard => shard.Counted);
 
-    public BatchWriter<SourcePosition> ShardOf(int database, ReadOnlySpan<byte> key) =>
-        Shards[Databases.ShardOf(database, key, Shards.Length)];
+    public BatchWriter<SourcePosition> ShardOf(int database, ReadOnlySpan<byte> key) => Shards[Claim.Map.ShardOf(database, key)];
 
     /// <summary>It is the same in every run, so a repeated import replaces what an interrupted one has left.</summary>
     public byte[] TemporaryNameIn(BatchWriter<SourcePosition> shard, int number) =>
-        [.. RespChannel.BytesOf($"{TemporaryPrefix}{_cell}:{number}:"), .. Claim.Tags[Array.IndexOf(Shards, shard)]];
+        [.. RespChannel.BytesOf($"{TemporaryPrefix}{_cell}:{number}:"), .. Claim.Shards[Array.IndexOf(Shards, shard)].Tag];
 
     /// <summary>Before a copy. The positions of an earlier one go with each shard's next batch.</summary>
     public void ForgetPositions() => Array.ForEach(Shards, shard => shard.Note = default);

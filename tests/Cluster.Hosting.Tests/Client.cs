@@ -19,6 +19,15 @@ internal static class Client
         return line is ['$', not '-', ..] ? await reader.ReadLineAsync() : line;
     }
 
+    /// <summary>Returns when the move has finished.</summary>
+    public static async Task ReshardAsync(this ClusterNode node, string goal)
+    {
+        string before = (await node.CallAsync("CLUSTER RESHARD STATUS"))!.Split(' ')[0];
+        await EventuallyAsync(async () => Xunit.Assert.DoesNotMatch("^-", await node.CallAsync($"CLUSTER RESHARD {goal}")));
+        await EventuallyAsync(async () =>
+            Xunit.Assert.Matches($"^(?!{before} ).* state=finished ", await node.CallAsync("CLUSTER RESHARD STATUS")));
+    }
+
     /// <summary>Repeats assertions about a state that no event announces.</summary>
     public static async Task EventuallyAsync(Func<Task> assertions)
     {

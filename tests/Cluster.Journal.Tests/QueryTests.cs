@@ -31,6 +31,46 @@ public class QueryTests(SharedNode shared)
     }
 
     [Fact]
+    public async Task Writers_a_live_query_and_its_offsets_go_on_while_the_shards_change()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        await using var app = new Application([node.Endpoint]);
+        var live = app.ListAsync(app.Queries.EventsByTag("t").TakeWhile(one => one.Event is not "end#t"));
+        var moves = Task.Run(async () =>
+        {
+            foreach (string goal in (string[])["2", "5", "3"]) await node.ReshardAsync(goal);
+        });
+        int[] counts = await Task.WhenAll(Enumerable.Range(0, 8).Select(async id =>
+        {
+            var (actor, count) = (await app.RecoverAsync($"id-{id}"), 0);
+            for (; !moves.IsCompleted; count++) Assert.True(await actor.PersistAsync("x#t"));
+            return count;
+        }));
+        await moves;
+        await app.PersistAsync("last", "end#t");
+        var seen = (await live).Select(Describe).ToArray();
+        Assert.Equal(counts.Sum(), seen.Length);
+        Assert.Equal(seen.Select(one => one.Offset).Distinct().Order(), seen.Select(one => one.Offset));
+        var rest = await app.ListAsync(app.Queries.CurrentEventsByTag("t", Offset.Sequence(seen[0].Offset)));
+        Assert.Equal(seen[1..], rest[..^1].Select(Describe));
+        Assert.Equal(counts[0], (await app.RecoverAsync("id-0")).Events.Count);
+    }
+
+    [Fact]
+    public async Task A_waiting_query_is_woken_after_its_shard_was_split()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        await using var app = new Application([node.Endpoint], "akka.persistence.replicated.timeout = 1h");
+        var (all, byId) = (app.Follow(app.Queries.AllEvents()), app.Follow(app.Queries.EventsByPersistenceId("a", 1, long.MaxValue)));
+        foreach (string goal in (string[])["4", "1", "3"])
+        {
+            await node.ReshardAsync(goal);
+            await app.PersistAsync("a", goal);
+            Assert.Equal((goal, goal), ((await all()).Event, (await byId()).Event));
+        }
+    }
+
+    [Fact]
     public async Task No_event_falls_behind_an_offset_from_a_partition_whose_clock_is_a_day_ahead()
     {
         const string name = "akka.persistence.replicated.name = clocks";

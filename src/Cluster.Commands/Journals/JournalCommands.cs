@@ -15,23 +15,32 @@ internal static class JournalCommands
 
     public static readonly DataCommand[] All =
     [
-        new("journal.append", -4, Writes, OneKey, "key time write [write ...]", "Appends events, unless their writer is stale.",
+        Of("journal.append", -4, Writes, OneKey, "key time write [write ...]", "Appends events, unless their writer is stale.",
             EventChanges.Append),
-        new("journal.delete", 4, Writes, OneKey, "key id last", "Deletes the oldest events of a persistence id.", EventChanges.Delete),
-        new("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.", SeriesReads.Read),
-        new("journal.last", -3, Reads, new(2, -1), "series key [key ...]", "Returns the highest numbers of a series.", SeriesReads.Last),
-        new("journal.close", -4, Writes, new(3, -1), "series time key [key ...]", "Makes all later events get a higher time.",
+        Of("journal.delete", 4, Writes, OneKey, "key id last", "Deletes the oldest events of a persistence id.", EventChanges.Delete),
+        Of("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.", SeriesReads.Read),
+        Of("journal.last", -3, Reads, new(2, -1), "series key [key ...]", "Returns the highest numbers of a series.", SeriesReads.Last),
+        Of("journal.close", -4, Writes, new(3, -1), "series time key [key ...]", "Makes all later events get a higher time.",
             SeriesReads.Close),
-        new("journal.wait", -6, Reads | CommandTraits.Blocking, Counted(3), "timeout series numkeys key [key ...] last [last ...]",
+        Of("journal.wait", -6, Reads | CommandTraits.Blocking, Counted(3), "timeout series numkeys key [key ...] last [last ...]",
             "Waits until a series grows.", SeriesReads.Wait),
-        new("journal.save", 9, Writes, OneKey, "key id number token timestamp part parts bytes", "Stores a part of a snapshot.",
+        Of("journal.save", 9, Writes, OneKey, "key id number token timestamp part parts bytes", "Stores a part of a snapshot.",
             SnapshotCommands.Save),
-        new("journal.list", 4, Reads, OneKey, "key id last", "Lists the newest snapshots up to a number.", SnapshotCommands.List),
-        new("journal.load", 5, Reads, OneKey, "key id token part", "Returns a part of a snapshot.", SnapshotCommands.Load),
-        new("journal.drop", 5, Writes, OneKey, "key id number token", "Deletes a snapshot.", SnapshotCommands.Drop),
-        new("journal.lease", 5, Writes, OneKey, "key name holder milliseconds", "Takes or renews a lease; 0 releases it.", Lease),
-        new("journal.shard", 2, Reads, OneKey, "key", "Returns the shard of a partition.", Shard),
+        Of("journal.list", 4, Reads, OneKey, "key id last", "Lists the newest snapshots up to a number.", SnapshotCommands.List),
+        Of("journal.load", 5, Reads, OneKey, "key id token part", "Returns a part of a snapshot.", SnapshotCommands.Load),
+        Of("journal.drop", 5, Writes, OneKey, "key id number token", "Deletes a snapshot.", SnapshotCommands.Drop),
+        Of("journal.lease", 5, Writes, OneKey, "key name holder milliseconds", "Takes or renews a lease; 0 releases it.", Lease),
+        Of("journal.shard", 2, Reads, OneKey, "key", "Returns the shard of a partition.", Shard),
     ];
+
+    /// <summary>A move places a partition's keys by its name in database 0, so no other database may have one.</summary>
+    private static DataCommand Of(
+        string name, int arity, CommandTraits traits, KeyPositions keys, string arguments, string summary, DataHandler run) =>
+        new(name, arity, traits, keys, arguments, summary, (ref call) =>
+        {
+            if (call.Keys.Staged.Database == 0) run(ref call);
+            else call.Fail("ERR journals are in database 0"u8);
+        });
 
     /// <summary>C45. Replies with 0 if another holder has the lease.</summary>
     private static void Lease(ref CommandCall call)
@@ -55,5 +64,5 @@ internal static class JournalCommands
         else if (until > 0) staged.Delete(key);
     }
 
-    private static void Shard(ref CommandCall call) => call.Reply.Integer(HashSlot.ToShard(HashSlot.Of(call[1]), call.Keys.Staged.Shards));
+    private static void Shard(ref CommandCall call) => call.Reply.Integer(call.Keys.Staged.Shard);
 }

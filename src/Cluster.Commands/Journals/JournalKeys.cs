@@ -14,6 +14,15 @@ internal static class JournalKeys
     public static bool HoldsData(ReadOnlySpan<byte> systemKey) =>
         systemKey[SystemKeys.Prefix.Length..] is [(byte)'j', (byte)'r', (byte)'/', not (Clock or Lease), ..];
 
+    /// <summary>The hash slot of the partition to which a system key belongs. Null if it is no key of a journal.</summary>
+    public static int? SlotOf(ReadOnlySpan<byte> systemKey)
+    {
+        int at = SystemKeys.Prefix.Length + 4;
+        return systemKey[SystemKeys.Prefix.Length..] is [(byte)'j', (byte)'r', (byte)'/', _, _, ..]
+            ? HashSlot.Of(JournalFields.ReadSized(systemKey, ref at))
+            : null;
+    }
+
     /// <summary>The key that changes whenever the series gets an entry.</summary>
     public static ReadOnlySpan<byte> HeadOf(ReadOnlySpan<byte> partition, ReadOnlySpan<byte> series, ByteBuffer to) =>
         Of(partition, series[0], series[1..], to);

@@ -22,11 +22,16 @@ internal static class SeriesReads
         call.Reply.Bulk(page.Span);
     }
 
-    public static void Last(ref CommandCall call) => ReplyWithLast(ref call, firstKey: 2);
+    public static void Last(ref CommandCall call)
+    {
+        RequireOwn(ref call, 2, call.Count);
+        ReplyWithLast(ref call, firstKey: 2);
+    }
 
     public static void Close(ref CommandCall call)
     {
         long time = call.Time(2);
+        RequireOwn(ref call, 3, call.Count);
         var clock = new PartitionClock(call.Keys);
         for (int key = 3; key < call.Count; key++)
             if (clock.Read(call[key]) < time) clock.Write(call[key], time);
@@ -39,6 +44,7 @@ internal static class SeriesReads
         const int name = 2, firstKey = 4;
         if (!call.TryTimeoutSeconds(1)) return;
         int rest = call.Count - firstKey, partitions = (int)call.Number(3, least: (rest + 1) / 2, most: rest / 2);
+        RequireOwn(ref call, firstKey, firstKey + partitions);
         var series = new Series(call.Keys);
         long last = 0;
         for (int key = firstKey; key < firstKey + partitions; key++)
@@ -49,6 +55,13 @@ internal static class SeriesReads
 
         if (last > 0) call.Reply.Integer(last);
         else call.WaitForSeries(name, firstKey, partitions);
+    }
+
+    /// <summary>A move may have parted the partitions since the command was routed. One of another shard would look empty.</summary>
+    private static void RequireOwn(ref CommandCall call, int firstKey, int end)
+    {
+        for (int key = firstKey; key < end; key++)
+            if (!call.Keys.Staged.Range.Owns(0, call[key])) throw new CommandLimitException("CROSSSLOT a partition is in another shard");
     }
 
     private static void ReplyWithLast(ref CommandCall call, int firstKey)

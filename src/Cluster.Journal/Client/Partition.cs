@@ -5,7 +5,7 @@ internal sealed class Partition
 {
     private readonly Store _store;
     private readonly Lock _lock = new();
-    private Task<long>? _shard;
+    private Task<long>? _search, _found;
 
     public Partition(Store store, int number, string key)
     {
@@ -19,9 +19,15 @@ internal sealed class Partition
 
     public Appender Appender { get; }
 
-    public Task<long> ShardAsync()
+    public long? KnownShard => Volatile.Read(ref _found)?.Result;
+
+    /// <summary>As last heard. It only selects a connection and groups keys, so a move that has outdated it does no harm.</summary>
+    public Task<long> ShardAsync() => Volatile.Read(ref _found) ?? LocateAsync();
+
+    /// <summary>Asks for the shard again. Commands go the old way meanwhile.</summary>
+    public Task<long> LocateAsync()
     {
-        lock (_lock) return _shard is null or { IsFaulted: true } ? _shard = FindShardAsync() : _shard;
+        lock (_lock) return _search is null or { IsCompleted: true } ? _search = FindShardAsync() : _search;
     }
 
     public async Task<Reply> CallAsync(Request request) =>
@@ -46,6 +52,8 @@ internal sealed class Partition
     private async Task<long> FindShardAsync()
     {
         using var life = new Lifetime(_store.Life);
-        return (await new Route(_store.Settings, life.Token).CallAsync(Request.Of("JOURNAL.SHARD", Key)).ConfigureAwait(false)).Number;
+        var reply = await new Route(_store.Settings, life.Token).CallAsync(Request.Of("JOURNAL.SHARD", Key)).ConfigureAwait(false);
+        Volatile.Write(ref _found, Task.FromResult(reply.Number));
+        return reply.Number;
     }
 }

@@ -8,7 +8,8 @@ namespace Akka.Persistence.Replicated;
 /// The way to one shard: a connection that is replaced by one to the next node when it fails. Commands are repeated whatever their
 /// outcome was, so each must be idempotent, and those in flight have no order among each other.
 /// </summary>
-internal sealed class Route(StoreSettings settings, CancellationToken life)
+/// <param name="onRedirectedAgain">The leader has changed, or a move has parted the keys that take this route.</param>
+internal sealed class Route(StoreSettings settings, CancellationToken life, Action? onRedirectedAgain = null)
 {
     private const int PauseMillisMax = 250;
 
@@ -65,6 +66,7 @@ internal sealed class Route(StoreSettings settings, CancellationToken life)
             if (_connection != connection) return;
             _closing.Unregister();
             if (_redirect is null) _turn++;
+            else if (cause is RefusedException { Code: "MOVED" }) onRedirectedAgain?.Invoke();
             _connection = null;
             _redirect = cause is RefusedException { Code: "MOVED" } ? StoreSettings.ParseEndpoint(cause.Message.Split(' ')[^1]) : null;
         }

@@ -47,7 +47,8 @@ internal sealed class Store : IExtension
 
     /// <summary>Leases have connections of their own, so that no renewal waits behind a snapshot.</summary>
     public Route RouteTo(long shard, bool isForLeases = false) =>
-        _routes.GetOrAdd((shard, isForLeases), static (_, store) => new Route(store.Settings, store.Life), this);
+        _routes.GetOrAdd((shard, isForLeases), static (key, store) =>
+            new Route(store.Settings, store.Life, () => store.Doubt(key.Shard)), this);
 
     public void Observe(long time)
     {
@@ -67,6 +68,17 @@ internal sealed class Store : IExtension
         {
             string cause = failure is TimeoutException ? "Not every shard has answered within 3 s." : failure.Message;
             return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, cause, failure);
+        }
+    }
+
+    /// <summary>Partitions that a move has parted would pull their common connection from one leader to the other.</summary>
+    private void Doubt(long shard)
+    {
+        foreach (var partition in Partitions)
+        {
+            // After a failed search the next redirection starts another.
+            if (partition.KnownShard == shard)
+                _ = partition.LocateAsync().ContinueWith(static search => search.Exception, TaskScheduler.Default);
         }
     }
 

@@ -15,21 +15,18 @@ internal sealed class Feed(Store store, string series)
     /// <summary>Pages of the entries after an offset. Their numbers are their offsets.</summary>
     public async IAsyncEnumerable<List<Entry>> ReadAsync(long after, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
     {
-        using var life = new Lifetime(store.Life, stop);
-        long[] places = await Task.WhenAll(store.Partitions.Select(partition => partition.ShardAsync())).ConfigureAwait(false);
-        Partition[][] shards = [.. store.Partitions.GroupBy(partition => places[partition.Number], (_, group) => group.ToArray())];
-        SeriesWatch[] watches = [.. shards.Select(shard => new SeriesWatch(store, series, shard, life.Token))];
-        long[] lasts = await AskAllAsync(shards, Request.Of("JOURNAL.LAST", series)).ConfigureAwait(false);
+        using var shards = new PartitionGroups(store, series, stop);
+        long[] lasts = await shards.AskAsync(Request.Of("JOURNAL.LAST", series)).ConfigureAwait(false);
         do
         {
             long horizon = lasts.Max(), done = TimeReadIn(store.Partitions[^1], after);
             while (horizon <= done)
             {
                 if (!isLive) yield break;
-                horizon = await Task.WhenAny(watches.Select(watch => watch.WaitAsync(done))).Unwrap().ConfigureAwait(false);
+                horizon = await shards.WaitAsync(done).ConfigureAwait(false);
             }
 
-            lasts = await AskAllAsync(shards, Request.Of("JOURNAL.CLOSE", series).Add(horizon)).ConfigureAwait(false);
+            lasts = await shards.AskAsync(Request.Of("JOURNAL.CLOSE", series).Add(horizon)).ConfigureAwait(false);
             var cursors = store.Partitions.Select(one =>
                 new Cursor(one, one.ReadAsync(series, TimeReadIn(one, after) + 1, Math.Min(horizon, lasts[one.Number]))));
             await foreach (var page in MergeAsync([.. cursors]).ConfigureAwait(false)) yield return page;
@@ -56,20 +53,6 @@ internal sealed class Feed(Store store, string series)
 
             yield return page;
         }
-    }
-
-    /// <summary>Sends the command to each shard with the keys of its partitions. Returns the highest time in each partition.</summary>
-    private async Task<long[]> AskAllAsync(Partition[][] shards, Request command)
-    {
-        long[] lasts = new long[store.Partitions.Length];
-        await Task.WhenAll(shards.Select(async partitions =>
-        {
-            var request = new Request().Add(command);
-            foreach (var partition in partitions) request.Add(partition.Key);
-            var reply = await partitions[0].CallAsync(request).ConfigureAwait(false);
-            for (int i = 0; i < partitions.Length; i++) lasts[partitions[i].Number] = reply[i].Number;
-        })).ConfigureAwait(false);
-        return lasts;
     }
 
     private sealed class Cursor(Partition partition, IAsyncEnumerable<List<Entry>> pages)

@@ -5,6 +5,24 @@ public class JournalCommandTests
     private readonly TestKeys _keys = new();
 
     [Theory]
+    [InlineData("JOURNAL.LAST a b a")]
+    [InlineData("JOURNAL.CLOSE a 5 b a")]
+    [InlineData("JOURNAL.WAIT 1 a 2 b a 0 0")]
+    public void A_partition_of_another_shard_is_refused(string command)
+    {
+        _keys.Shards = 2;
+        Assert.StartsWith("-CROSSSLOT", _keys.Run(command));
+        Assert.Empty(_keys.Stored);
+    }
+
+    [Fact]
+    public void Only_database_0_has_journals()
+    {
+        _keys.Database = 1;
+        Assert.Equal("-ERR journals are in database 0", _keys.Run("JOURNAL.LEASE p name holder 1000"));
+    }
+
+    [Theory]
     [InlineData(1, 40)]
     [InlineData(2, 1500)]
     [InlineData(3, 20_000)]

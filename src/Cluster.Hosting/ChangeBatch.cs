@@ -6,4 +6,8 @@ namespace Cluster.Hosting;
 /// <param name="Shard">From 0.</param>
 /// <param name="Through">The LSN up to which everything has been delivered. Reading can resume after it.</param>
 /// <param name="Changes">Their keys and values are copies and may be kept. Empty if the records have changed no visible key.</param>
-public sealed record ChangeBatch(int Shard, long Through, IReadOnlyList<Change> Changes);
+public sealed record ChangeBatch(int Shard, long Through, IReadOnlyList<Change> Changes)
+{
+    /// <summary>The feeds of the shard's parents, which the same reading has delivered before.</summary>
+    internal EndedFeed[] Earlier { get; init; } = [];
+}

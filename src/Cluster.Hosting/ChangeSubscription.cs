@@ -19,8 +19,8 @@ public sealed class ChangeSubscription
 
     internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots) => (_slot, _feed, _slots) = (slot, feed, slots);
 
-    /// <summary>The number of shards.</summary>
-    public int Shards => _slots.Shards;
+    /// <summary>The numbers of the shards that have a feed. A move's parents come before their children.</summary>
+    public IReadOnlyList<int> Shards => SlotClient.WithFeeds(_slots.Map);
 
     /// <summary>The same feed for another database than 0. A SWAPDB of that database ends it.</summary>
     /// <param name="database">From 0 to 15.</param>
@@ -38,35 +38,48 @@ public sealed class ChangeSubscription
     /// <summary>Drops the slot, which frees its log.</summary>
     public Task DropAsync(CancellationToken cancellationToken = default) => AskAllAsync(SlotCommand.Drop(), cancellationToken);
 
-    /// <summary>Confirms the batch and all earlier ones of its shard. A failover may undo the last seconds of that.</summary>
+    /// <summary>
+    /// Confirms the batch, all earlier ones of its shard, and those that the same reading has delivered from the shard's parents.
+    /// A failover may undo the last seconds of that.
+    /// </summary>
     public Task ConfirmAsync(ChangeBatch batch, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        return AskAsync(Checked(batch.Shard), SlotCommand.Advance(batch.Through, now: false), cancellationToken);
+        Checked(batch.Shard);
+        return ConfirmInOrderAsync(batch, cancellationToken);
     }
 
-    /// <summary>Reads all shards from the slot on, and waits for more. This node needs a replica of each.</summary>
+    /// <summary>
+    /// Reads all shards from the slot on, and waits for more. After a move it finishes the parents and goes on in their children, so the
+    /// changes of a key stay in order. This node needs a replica of each.
+    /// </summary>
     /// <param name="after">By shard, a stored <see cref="ChangeBatch.Through"/>. Changes up to it are skipped.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     public async IAsyncEnumerable<ChangeBatch> ReadAsync(
         IReadOnlyDictionary<int, long>? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var shards = Enumerable.Range(0, Shards)
-            .Select(shard => ReadAsync(shard, after?.GetValueOrDefault(shard) ?? 0, end.Token).GetAsyncEnumerator(end.Token)).ToArray();
-        var reads = Array.ConvertAll(shards, shard => shard.MoveNextAsync().AsTask());
+        var (readings, ended) = (new List<Reading>(), new Dictionary<int, EndedFeed>());
         try
         {
-            while (true)
+            for (BeginDue(); ;)
             {
-                await Task.WhenAny(reads).ConfigureAwait(false);
+                await Task.WhenAny(readings.Select(reading => reading.Next)).ConfigureAwait(false);
                 // In turn, so that a busy shard starves no other.
-                for (int i = 0; i < shards.Length; i++)
+                foreach (var reading in readings.FindAll(reading => reading.Next.IsCompleted))
                 {
-                    if (!reads[i].IsCompleted) continue;
-                    if (!await reads[i].ConfigureAwait(false)) yield break;
-                    yield return shards[i].Current;
-                    reads[i] = shards[i].MoveNextAsync().AsTask();
+                    if (reading.Next.Exception?.InnerException is ChangeFeedException { Children.Count: > 0 } last)
+                    {
+                        readings.Remove(reading);
+                        await reading.Batches.DisposeAsync().ConfigureAwait(false);
+                        ended[reading.Shard] = new EndedFeed(reading.Shard, last.Through.Value, reading.Earlier);
+                        BeginDue();
+                        continue;
+                    }
+
+                    if (!await reading.Next.ConfigureAwait(false)) yield break;
+                    yield return reading.Batches.Current with { Earlier = reading.Earlier };
+                    reading.Next = reading.Batches.MoveNextAsync().AsTask();
                 }
             }
         }
@@ -74,12 +87,30 @@ public sealed class ChangeSubscription
         {
             // An enumerator cannot be disposed during a read.
             await end.CancelAsync().ConfigureAwait(false);
-            await ((Task)Task.WhenAll(reads)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (var shard in shards) await shard.DisposeAsync().ConfigureAwait(false);
+            await ((Task)Task.WhenAll(readings.Select(reading => reading.Next))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var reading in readings) await reading.Batches.DisposeAsync().ConfigureAwait(false);
         }
+
+        // A shard is gone only when its slots have passed its end.
+        void BeginDue()
+        {
+            var map = _slots.Map;
+            foreach (int shard in SlotClient.WithFeeds(map).Where(shard => !ended.ContainsKey(shard) && !IsRead(shard)))
+            {
+                var parents = map.ParentsOf(shard);
+                if (parents.Any(parent => !ended.ContainsKey(parent) && (map.Runs(parent) || IsRead(parent)))) continue;
+                var batches = ReadAsync(shard, after?.GetValueOrDefault(shard) ?? 0, end.Token).GetAsyncEnumerator(end.Token);
+                readings.Add(new Reading(shard, batches, [.. parents.Select(ended.GetValueOrDefault).OfType<EndedFeed>()]));
+            }
+        }
+
+        bool IsRead(int shard) => readings.Exists(reading => reading.Shard == shard);
     }
 
-    /// <summary>Reads one shard from the slot on, and waits for more. This node needs a replica of it.</summary>
+    /// <summary>
+    /// Reads one shard from the slot on, and waits for more. This node needs a replica of it. After a move it ends with an exception that
+    /// has <see cref="ChangeFeedException.Children"/>.
+    /// </summary>
     /// <param name="shard">From 0.</param>
     /// <param name="after">A stored <see cref="ChangeBatch.Through"/>. Changes up to it are skipped.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
@@ -97,16 +128,31 @@ public sealed class ChangeSubscription
         }
     }
 
-    private int Checked(int shard) => shard >= 0 && shard < Shards
+    private int Checked(int shard) => shard >= 0 && shard < _slots.Shards
         ? shard
-        : throw new ArgumentOutOfRangeException(nameof(shard), shard, $"Expected a shard from 0 to {Shards - 1}.");
+        : throw new ArgumentOutOfRangeException(nameof(shard), shard, $"Expected a shard from 0 to {_slots.Shards - 1}.");
 
-    private Task AskAllAsync(SlotCommand command, CancellationToken cancellation) =>
-        Task.WhenAll(Enumerable.Range(0, Shards).Select(shard => AskAsync(shard, command, cancellation)));
-
-    private async Task AskAsync(int shard, SlotCommand command, CancellationToken cancellation)
+    private async Task AskAllAsync(SlotCommand command, CancellationToken cancellation)
     {
-        var reply = await _slots.Ask(shard, _slot, command).WaitAsync(cancellation).ConfigureAwait(false);
-        if (reply.Error is { } error) throw ChangeFeedException.Of(error);
+        foreach (var (_, reply) in await _slots.AskAllAsync(_slot, command, cancellation).ConfigureAwait(false))
+            if (reply.Error is { } error) throw ChangeFeedException.Of(error);
+    }
+
+    private async Task ConfirmInOrderAsync(ChangeBatch batch, CancellationToken cancellation)
+    {
+        foreach (var parent in batch.Earlier.Where(parent => !parent.IsConfirmed))
+        {
+            await ConfirmInOrderAsync(parent.Last, cancellation).ConfigureAwait(false);
+            parent.IsConfirmed = true;
+        }
+
+        string? error = await _feed.ConfirmAsync(batch.Shard, _slot, new Lsn(batch.Through)).WaitAsync(cancellation).ConfigureAwait(false);
+        // A parent without the slot has nothing left to deliver.
+        if (error is not null && !SlotErrors.IsSealed(error)) throw ChangeFeedException.Of(error);
+    }
+
+    private sealed record Reading(int Shard, IAsyncEnumerator<ChangeBatch> Batches, EndedFeed[] Earlier)
+    {
+        public Task<bool> Next { get; set; } = Batches.MoveNextAsync().AsTask();
     }
 }

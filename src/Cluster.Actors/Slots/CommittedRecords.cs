@@ -35,6 +35,12 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
 
     internal int Length => _length;
 
+    /// <summary>If the shard is sealed: no later record changes a key.</summary>
+    internal Lsn? End { get; init; }
+
+    /// <summary>Those of the shard. A flush of the whole shard concerns no other databases.</summary>
+    internal KeyRange Keys { get; set; } = KeyRange.All;
+
     /// <summary>Gets a permit back with the buffer.</summary>
     internal SemaphoreSlim? Turn { get; set; }
 

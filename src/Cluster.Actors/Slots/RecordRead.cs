@@ -12,6 +12,9 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
     /// <summary>Read by the shard's actor, which makes this object.</summary>
     private readonly long _expiryOffset = store.ExpiryOffset;
 
+    /// <inheritdoc cref="_expiryOffset"/>
+    private readonly Lsn? _end = FeedSlots.IsSealed(store) ? store.CommitLsn : null;
+
     public void Run()
     {
         CommittedRecords? answer = null;
@@ -19,7 +22,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         try
         {
             answer = new CommittedRecords(shard, ReadVerdict.Done, request.After,
-                request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset };
+                request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset, End = _end };
             Read(answer);
             asker.Post(answer);
             return;

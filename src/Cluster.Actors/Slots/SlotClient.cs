@@ -11,15 +11,51 @@ public readonly record struct SlotReply(string? Error, long Restart);
 /// <summary>Sends slot commands to shard leaders from any node, as a client connection would. Thread-safe.</summary>
 public sealed class SlotClient(ShardRouter router)
 {
+    private const int MoveAttemptsMax = 200;
+    private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How many numbers shards have had. After a move, not all of those serve.</summary>
     public int Shards => router.Shards;
+
+    internal ShardMap Map => router.Map;
+
+    /// <summary>The shards that serve, and the retired ones, whose feeds may not have been read to their end.</summary>
+    internal static int[] WithFeeds(ShardMap map) => [.. map.Running.Where(shard => !map.Is(shard, ShardLife.Planned))];
 
     public Task<SlotReply> Ask(int shard, string name, SlotCommand command)
     {
+        if (Map.Is(shard, ShardLife.Gone))
+        {
+            string? error = command.Kind == SlotCommandKind.Drop ? null : SlotErrors.Describe(SlotVerdict.Sealed, name, shard, null);
+            return Task.FromResult(new SlotReply(error, 0));
+        }
+
         Span<byte> value = stackalloc byte[SlotCommand.Bytes];
         command.Write(value);
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
         return Submit(shard, batch);
+    }
+
+    /// <summary>Sends the command to the serving shards, and a drop also to the retired ones. It follows a move on its way.</summary>
+    internal async Task<(int Shard, SlotReply Reply)[]> AskAllAsync(string name, SlotCommand command, CancellationToken cancellation)
+    {
+        bool drops = command.Kind == SlotCommandKind.Drop;
+        for (int attempt = 1; ; attempt++)
+        {
+            var map = Map;
+            var rows = await Task.WhenAll((drops ? WithFeeds(map) : [.. map.Serving]).Select(async shard =>
+            {
+                var reply = await Ask(shard, name, command).ConfigureAwait(false);
+                if (!drops || reply.Error is not null || !map.Is(shard, ShardLife.Serving)) return (Shard: shard, Reply: reply);
+                // A drop after the seal leaves the slot in the children. Only another command shows a seal.
+                var probe = await Ask(shard, name, SlotCommand.Advance(0, now: false)).ConfigureAwait(false);
+                return (Shard: shard, Reply: probe.Error?.StartsWith("NOSLOT", StringComparison.Ordinal) == false ? probe : reply);
+            })).WaitAsync(cancellation).ConfigureAwait(false);
+            bool isOvertaken = rows.Any(static row => row.Reply.Error == SlotErrors.Moving || SlotErrors.IsSealed(row.Reply.Error));
+            if (!isOvertaken || attempt == MoveAttemptsMax) return rows;
+            await Task.Delay(MovePause, cancellation).ConfigureAwait(false);
+        }
     }
 
     internal Task<SlotReply> Submit(int shard, CommandBatch batch)

@@ -6,6 +6,10 @@ namespace Cluster.Actors.Slots;
 /// <summary>The RESP errors of slot commands, with advice.</summary>
 public static class SlotErrors
 {
+    internal const string Moving = "TRYAGAIN a move of shards is under way, and this one cannot serve its slots now";
+
+    internal static bool IsSealed(string? error) => error?.StartsWith("SEALED ", StringComparison.Ordinal) == true;
+
     public static string Describe(SlotVerdict verdict, string name, int shard, ReplicationSlot? slot) => verdict switch
     {
         SlotVerdict.NotLeader => "TRYAGAIN the shard's leader changed before the command took effect",
@@ -26,6 +30,9 @@ public static class SlotErrors
             $"ERR shard {shard} has the maximum number of replication slots; see CLUSTER REPLSLOT LIST {shard}"),
         SlotVerdict.OfReplica =>
             $"ERR '{name}' is the slot of a replica, which the shard advances and drops automatically; see CLUSTER REPLSLOT LIST",
+        SlotVerdict.Sealed => string.Create(CultureInfo.InvariantCulture,
+            $"SEALED shard {shard} has handed its keys and replication slots to other shards; see `cluster slot list`"),
+        SlotVerdict.Moving => Moving,
         _ => "OK",
     };
 }

@@ -66,6 +66,12 @@ public enum SlotVerdict : byte
 
     /// <summary>The reason for an order of the slot manager no longer holds. Nothing was done.</summary>
     Outdated = 9,
+
+    /// <summary>The shard lacks the slot, and a move has replaced it by other shards.</summary>
+    Sealed = 10,
+
+    /// <summary>A move is about to open or seal the shard. Nothing was done; retry.</summary>
+    Moving = 11,
 }
 
 /// <param name="Slot">The slot's current state, or null.</param>

@@ -195,7 +195,7 @@ public sealed class DatabaseTests : NodeClients
     public async Task The_flush_of_another_shard_is_no_change_of_a_numbered_database()
     {
         await SayAsync("FLUSHDB");
-        using var records = new CommittedRecords(1, default, Lsn.None, null);
+        using var records = new CommittedRecords(1, default, Lsn.None, null) { Keys = KeyRange.Initial(1, 2) };
         using var log = Shards.StoreOf(0).ReadCommitted(Lsn.None);
         while (log.MoveNext()) records.Add(log.Current, 0);
         Assert.True(new ChangeReader(records, 0).TryNext(out _));

@@ -9,6 +9,9 @@ internal sealed class ReplicaContext(
 {
     public int Shard => shard;
 
+    /// <summary>A move has created the shard.</summary>
+    public bool IsChild => shard != ShardId.Meta && services.Router.Map[shard].BornIn > 0;
+
     public Guid Self => services.NodeId;
 
     public ShardSettings Settings => services.Settings;

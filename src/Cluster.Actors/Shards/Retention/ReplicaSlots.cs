@@ -18,9 +18,6 @@ internal sealed class ReplicaSlots(
 {
     private const long IntervalMicros = 1_000_000;
 
-    /// <summary>The other half of the table is reserved for replicas.</summary>
-    private const int ExternalSlotsMax = ReplicationSlotTable.CountMax / 2;
-
     private readonly ShardStore _store = context.Store;
     private readonly Leadership _leadership = context.Leadership;
     private readonly StoreSlotLog _log = new(context.Store);
@@ -145,7 +142,8 @@ internal sealed class ReplicaSlots(
     private Outcome Change(SlotRequest request, long now) => request switch
     {
         _ when !_leadership.CanAppend => new(SlotVerdict.NotLeader),
-        CreateSlot create => Create(create),
+        _ when FeedSlots.Refusal(_store, context.IsChild, request) is { } refusal => new(refusal),
+        CreateSlot create => Create(create with { Restart = FeedSlots.RestartOf(_store, context.IsChild, create) }),
         AdvanceSlot advance => Advance(advance, now),
         DropSlot drop => Drop(drop),
         InvalidateSlot order => Invalidate(order, now),
@@ -163,7 +161,7 @@ internal sealed class ReplicaSlots(
             return existing.IsValid ? RecordProgress(existing) : new(SlotVerdict.Invalidated, existing);
         }
 
-        if (Table.Newest.Slots.Count(static slot => slot.Kind != ReplicationSlotKind.Replica) >= ExternalSlotsMax)
+        if (Table.Newest.Slots.Count(static slot => slot.Kind != ReplicationSlotKind.Replica) >= FeedSlots.ExternalMax)
             return new(SlotVerdict.TooManySlots);
         var lsn = Append([SlotOperation.Create(request.Name, request.Kind, request.Restart, request.Limits)]);
         var slot = Table.Newest.Find(request.Name)!;
@@ -181,7 +179,9 @@ internal sealed class ReplicaSlots(
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
         _keeper.Confirmed(slot, request.Through, _store.CommitLsn, context.Stamp());
         var newest = _keeper.Newest(slot);
-        if (request.Record && newest.Restart > slot.Restart) return RecordProgress(slot);
+        // No failover may bring back a parent's changes once its consumer has gone on to the children.
+        bool isFinal = slot.Kind == ReplicationSlotKind.Consumer && FeedSlots.IsSealed(_store);
+        if ((request.Record || isFinal) && newest.Restart > slot.Restart) return RecordProgress(slot);
         // A parked leader would never record the progress.
         if (newest.Restart > slot.Restart && !_store.IsQuiet(slot.Restart, newest.Restart - 1)) parking.Unpark(now);
         return new(SlotVerdict.Done, newest);

@@ -34,7 +34,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 
     /// <summary>
     /// Streams changes after the slot's position or <paramref name="after"/>, whichever is later. Ends by cancellation or with a
-    /// <see cref="ChangeFeedException"/>.
+    /// <see cref="ChangeFeedException"/>, also when a move has replaced the shard.
     /// </summary>
     public async IAsyncEnumerable<Change> ReadAsync(
         int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -67,11 +67,14 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
                 throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
                     $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
                     + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false);
-            after = records.Last;
+            (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
+            bool ends = after >= records.End;
+            if (ends && records.Length == 0) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
             if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
             yield return records;
             records.Dispose();
 
+            if (ends) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
             if (node.Time.GetElapsedTime(seenAt) < SignOfLife) continue;
             seenAt = node.Time.GetTimestamp();
             await ConfirmAsync(shard, slot, Lsn.None).ConfigureAwait(false);
@@ -113,8 +116,33 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private async Task<Lsn> PlaceOf(int shard, string name, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
+        if (SlotErrors.IsSealed(reply.Error)) throw await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false);
         if (reply.Error is { } error) throw ChangeFeedException.Of(error);
         return new Lsn(reply.Restart - 1);
+    }
+
+    /// <summary>Names the children only when the topology has the move's end. They are open then, and of no cancelled move.</summary>
+    private async Task<ChangeFeedException> EndOfAsync(int shard, Lsn through, CancellationToken cancellation)
+    {
+        try
+        {
+            while (node.Topology is { } topology && topology.Content.Map.Is(shard, ShardLife.Serving))
+                await node.TopologyNewerThanAsync(topology.Epoch).WaitAsync(Patience, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return new($"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", isTransient: true);
+        }
+
+        var map = slots.Map;
+        var children = map.ChildrenOf(shard);
+        string text = children.IsEmpty
+            ? $"shard {shard} belonged to a move that was cancelled, and never had changes"
+            : $"the changes of shard {shard} have ended, because a move has replaced it: continue in shard {string.Join(", ", children)}";
+        return new(text, isTransient: false)
+        {
+            Children = children, Parents = [.. children.SelectMany(child => map.ParentsOf(child)).Distinct().Order()], Through = through,
+        };
     }
 
     private async Task<T> Ask<T>(int shard, object request, CancellationToken cancellation)

@@ -22,7 +22,7 @@ public struct ChangeReader(CommittedRecords records, int? database = 0)
         while (_record < bytes.Length)
         {
             var record = RecordView.FromTrusted(bytes.Span.Slice(_record, RecordView.LengthAt(bytes.Span[_record..])));
-            if (_operation == 0) _ofDatabases ??= DatabaseChanges.Of(records.Shard, record, database);
+            if (_operation == 0) _ofDatabases ??= DatabaseChanges.Of(records.Shard, records.Keys, record, database);
             bool hasKey = record.Kind == RecordKind.Keys && TrySkipHidden(record.Payload);
             if (_ofDatabasesRead < _ofDatabases?.Count)
             {

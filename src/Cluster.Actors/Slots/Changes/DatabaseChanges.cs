@@ -9,9 +9,9 @@ internal static class DatabaseChanges
     /// <summary>Null if there are none.</summary>
     /// <param name="only">The reader's database, or null for all.</param>
     /// <exception cref="ChangeFeedException">A swap has brought keys into that database which the reader has never seen.</exception>
-    public static List<Change>? Of(int shard, in RecordView record, int? only)
+    public static List<Change>? Of(int shard, KeyRange keys, in RecordView record, int? only)
     {
-        if (only is { } wanted && !Databases.IsIn(wanted, shard)) return null;
+        if (only is { } wanted && !keys.Has(wanted)) return null;
         var flush = new Change(shard, record.Lsn, record.Term, record.Timestamp, ChangeKind.Flush, default, default, 0, EndsRecord: true);
         if (record.Kind != RecordKind.Keys) return record.Kind == RecordKind.FlushKeys ? [flush with { Database = only }] : null;
         List<Change>? changes = null;

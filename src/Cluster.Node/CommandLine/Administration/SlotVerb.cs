@@ -186,7 +186,8 @@ internal static class SlotVerb
 
     private static string[] CellsOf(SlotList.ShardRow shard, SlotList.SlotRow slot) =>
     [
-        $"{shard.Shard}", slot.Node is null ? slot.Name : $"replica of {slot.Node}", slot.Kind, WithCause(slot.State, slot.LostBecause),
+        WithCause($"{shard.Shard}", shard.Life), slot.Node is null ? slot.Name : $"replica of {slot.Node}", slot.Kind,
+        WithCause(slot.State, slot.LostBecause),
         $"{slot.RestartLsn}", Megabytes(slot.RetainedBytes), slot.BytesBeforeLoss is { } left ? Megabytes(left) : "-", $"{slot.LastSeen:u}",
     ];
 

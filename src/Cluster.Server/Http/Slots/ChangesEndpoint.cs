@@ -90,14 +90,19 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
         }
         catch (ChangeFeedException e)
         {
+            // The end is an error too, so that a consumer that knows nothing of moves does not wait for ever.
+            bool hasEnded = e.Children.Count > 0;
+            byte[] line = ChangeJson.LineOf(hasEnded ? new { error = e.Message, e.Children, e.Parents } : new ApiError(e.Message));
             if (!response.HasStarted)
             {
-                await Fail(context, e.IsTransient ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status409Conflict, e.Message)
-                    .ConfigureAwait(false);
+                int status = hasEnded ? StatusCodes.Status410Gone
+                    : e.IsTransient ? StatusCodes.Status503ServiceUnavailable
+                    : StatusCodes.Status409Conflict;
+                await context.ReplyAsync(status, line, HttpExchange.JsonType).ConfigureAwait(false);
                 return;
             }
 
-            lines.Write(ChangeJson.LineOf(new ApiError(e.Message)));
+            lines.Write(line);
             await response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)

@@ -9,7 +9,16 @@ namespace Cluster.Node.Http;
 internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
 {
     /// <param name="View">Who reports it: leader, replica or none.</param>
-    public sealed record ShardRow(int Shard, string View, SlotRow[] Slots);
+    /// <param name="Life">Planned or retired, by a move. Absent for a shard that serves.</param>
+    /// <param name="Parents">The listed shards whose changes come before its own.</param>
+    public sealed record ShardRow(int Shard, string View, SlotRow[] Slots, string? Life = null, int[]? Parents = null)
+    {
+        public ShardRow In(ShardMap map) => this with
+        {
+            Life = map.Is(Shard, ShardLife.Serving) ? null : ApiJson.NameOf(map[Shard].Life),
+            Parents = map.ParentsOf(Shard).Where(map.Runs).ToArray() is [_, ..] parents ? parents : null,
+        };
+    }
 
     /// <summary>What is left before a loss is null without a limit.</summary>
     public sealed record SlotRow(

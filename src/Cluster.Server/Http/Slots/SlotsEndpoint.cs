@@ -96,11 +96,11 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
             return;
         }
 
-        var rows = await Task.WhenAll(Enumerable.Range(0, slots.Shards).Where(shard => only < 0 || shard == only).Select(async shard =>
-        {
-            var (error, restart) = await slots.Ask(shard, Name, command).ConfigureAwait(false);
-            return new SlotOutcome.ShardRow(shard, error, restart > 0 ? restart : null);
-        })).ConfigureAwait(false);
+        var replies = only < 0
+            ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
+            : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
+        var rows = Array.ConvertAll(
+            replies, row => new SlotOutcome.ShardRow(row.Shard, row.Reply.Error, row.Reply.Restart > 0 ? row.Reply.Restart : null));
         await context.ReplyJsonAsync(new SlotOutcome(Name, rows), rows.All(row => row.Error is null) ? Status200OK : Status409Conflict)
             .ConfigureAwait(false);
     }
@@ -108,7 +108,8 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
     private async Task ListAsync()
     {
         var topology = resp.Topology.Current;
-        var cells = Enumerable.Range(0, backend.Directory.Shards).Select(shard => backend.Directory[shard]).ToArray();
+        var map = backend.Router.Map;
+        var cells = map.Running.Select(shard => backend.Directory[shard]).ToArray();
         // A parked shard's published state dates from when it was last active, so ask its leader.
         var answers = topology.Nodes
             .Where(node => !context.IsLocalView() && node.Id != resp.NodeId && cells.Any(cell => cell.Leadership.Leader == node.Id))
@@ -120,6 +121,6 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
             return known?.Shards.FirstOrDefault(row => row.Shard == cell.Shard && row.View == "leader")
                 ?? SlotList.RowOf(cell, leader == resp.NodeId, topology);
         })).ConfigureAwait(false);
-        await context.ReplyJsonAsync(new SlotList(resp.NodeName, rows)).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new SlotList(resp.NodeName, [.. rows.Select(row => row.In(map))])).ConfigureAwait(false);
     }
 }

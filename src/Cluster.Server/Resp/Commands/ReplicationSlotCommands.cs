@@ -83,7 +83,7 @@ internal static class ReplicationSlotCommands
         int from = router.Round.LocalLength;
         var output = router.Round.BeginLocal();
         var slots = new List<(int Shard, SlotStatus Standing)>();
-        for (int shard = 0; shard < backend.Directory.Shards; shard++)
+        foreach (int shard in backend.Router.Map.Running)
             if (only < 0 || shard == only)
                 foreach (var standing in backend.Directory[shard].Slots.Slots) slots.Add((shard, standing));
         output.ArrayHeader(slots.Count);

@@ -1,0 +1,45 @@
+using Cluster.Storage;
+using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Actors.Slots;
+
+/// <summary>
+/// What a move means for the slots that are neither a replica's nor the archive's (docs/design/slots.md#moves). On the shard's actor.
+/// Invariants:
+///   I1 no such slot is created after the seal, so the children get all;
+///   I2 none reaches back into a child's copy.
+/// </summary>
+internal static class FeedSlots
+{
+    /// <summary>With the archive's. The other half of the table is reserved for replicas.</summary>
+    public const int ExternalMax = ReplicationSlotTable.CountMax / 2;
+
+    public static ReplicationSlot[] In(ReplicationSlotTable table) =>
+        [.. table.Slots.Where(static slot => slot is { Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName })];
+
+    /// <summary>If so, no record after the commit LSN will ever change a key.</summary>
+    public static bool IsSealed(ShardStore store) => MoveMark.PhaseOf(store.FindCommitted(MoveMark.Key)) == MovePhase.Sealed;
+
+    /// <summary>Null if no move stands in the request's way.</summary>
+    public static SlotVerdict? Refusal(ShardStore store, bool isChild, SlotRequest request)
+    {
+        string? name = (request as CreateSlot)?.Name ?? (request as AdvanceSlot)?.Name ?? (request as DropSlot)?.Name;
+        if (name is null or ArchiveSource.SlotName) return null;
+        if (isChild && MoveMark.PhaseOf(store.FindCommitted(MoveMark.Key)) is MovePhase.None or MovePhase.Filling or MovePhase.Ready)
+            return SlotVerdict.Moving; // I2
+        if (request is DropSlot || store.ReplicationSlots.Newest.Find(name) is not null) return null;
+        return IsSealed(store) ? SlotVerdict.Sealed // I1
+            : MoveMark.PhaseOf(store.Find(MoveMark.Key)) == MovePhase.Sealed ? SlotVerdict.Moving
+            : null;
+    }
+
+    /// <summary>I2: a child forgets where its copy has ended, but no other such slot begins before that.</summary>
+    public static Lsn RestartOf(ShardStore store, bool isChild, CreateSlot request)
+    {
+        if (!isChild || request.Restart.IsNone || request.Name == ArchiveSource.SlotName) return request.Restart;
+        var oldest = In(store.ReplicationSlots.Newest).Aggregate(store.LastLsn.Next, static (lsn, slot) => Lsn.Min(lsn, slot.Restart));
+        return Lsn.Max(request.Restart, oldest);
+    }
+}

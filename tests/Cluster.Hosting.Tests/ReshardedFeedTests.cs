@@ -1,0 +1,168 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cluster.Actors.Slots.Changes;
+using Xunit;
+
+namespace Cluster.Hosting.Tests;
+
+public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
+{
+    private readonly CancellationTokenSource _deadline = new(2 * Client.Patience);
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private ClusterNode _node = null!;
+
+    private ChangeSubscription Feed => _node.Changes("audit");
+
+    public async Task InitializeAsync()
+    {
+        _node = await ClusterNode.StartAsync(options =>
+            (options.Settings["cluster.shards"], options.Settings["cluster.keep-retired-shards"]) = ("2", "1s"));
+        _http.BaseAddress = _node.HttpAddress;
+        await Feed.CreateAsync();
+    }
+
+    public async Task DisposeAsync() => await _node.DisposeAsync();
+
+    public void Dispose()
+    {
+        _deadline.Dispose();
+        _http.Dispose();
+    }
+
+    [Fact]
+    public async Task A_subscription_gets_each_change_once_and_in_its_key_s_order_live_and_afterwards()
+    {
+        var live = ReadToEndAsync();
+        var moves = Task.Run(async () =>
+        {
+            foreach (string goal in (string[])["3", "SPLIT 2", "1"]) await _node.ReshardAsync(goal);
+        });
+        int rounds = 0;
+        for (bool isLast = false; !isLast;)
+        {
+            (isLast, rounds) = (moves.IsCompleted, rounds + 1);
+            foreach (char key in "abcdef") Assert.Equal($":{rounds}", await _node.CallAsync($"INCR {key}"));
+        }
+
+        await moves;
+        await _node.CallAsync("SET end 1");
+        string[] expected = [.. "abcdef".SelectMany(key => Enumerable.Range(1, rounds).Select(value => $"{key}={value}")), "end=1"];
+        foreach (var batches in (List<ChangeBatch>[])[await live, await ReadToEndAsync()])
+            Assert.Equal(expected, TextOf(batches).OrderBy(change => change.StartsWith("end", StringComparison.Ordinal) ? 'z' : change[0]));
+    }
+
+    [Fact]
+    public async Task Confirming_a_child_confirms_its_parents_which_are_then_dropped()
+    {
+        await _node.CallAsync("SET a 1");
+        await _node.ReshardAsync("1");
+        await _node.CallAsync("SET end 1");
+        Assert.Equal([0, 1, 2], Feed.Shards);
+        await Feed.ConfirmAsync((await ReadToEndAsync())[^1]);
+        await _node.CallAsync("SET end 2");
+        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync()));
+        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([2], Feed.Shards)));
+        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync()));
+        var end = await Assert.ThrowsAsync<ChangeFeedException>(async () => await Feed.ReadAsync(shard: 0).ToListAsync(_deadline.Token));
+        Assert.Equal((false, 2), (end.IsTransient, Assert.Single(end.Children)));
+    }
+
+    [Fact]
+    public async Task A_parent_s_stream_ends_with_an_error_that_names_its_children()
+    {
+        await _node.CallAsync("SET b 1");
+        var stream = _http.GetStringAsync("api/changes/audit?shard=0");
+        await _node.ReshardAsync("3");
+        var lines = (await stream).TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToArray();
+        Assert.Equal(["b"], lines.Select(line => (string?)line["key"]).OfType<string>());
+        Assert.Contains("have ended", (string?)lines[^1]["error"]);
+        Assert.Equal("[2,3] [0,1]", $"{lines[^1]["children"]!.ToJsonString()} {lines[^1]["parents"]!.ToJsonString()}");
+
+        var shards = JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!;
+        Assert.Equal(("retired", "[0,1]"), ((string?)shards[0]!["life"], shards[3]!["parents"]!.ToJsonString()));
+        Assert.StartsWith("-SEALED", await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 late"));
+        using var again = await _http.GetAsync("api/changes/audit?shard=0&after=1000000");
+        Assert.Equal(HttpStatusCode.Gone, again.StatusCode);
+    }
+
+    [Fact]
+    public async Task A_slot_cannot_begin_in_the_copy()
+    {
+        await _node.CallAsync("SET a 1");
+        await _node.ReshardAsync("1");
+        Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT CREATE 2 early FROM 1"));
+        await _node.CallAsync("SET end 1");
+        Assert.Equal(["end=1"], TextOf(await ReadToEndAsync("early")));
+    }
+
+    [Fact]
+    public async Task A_slot_that_was_lost_in_one_parent_is_lost_in_the_child()
+    {
+        await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 slow MAXRECORDS 2");
+        await _node.CallAsync("CLUSTER REPLSLOT CREATE 1 slow");
+        await Client.EventuallyAsync(async () =>
+        {
+            await _node.CallAsync("INCR b");
+            Assert.StartsWith("-SLOTLOST", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 0 slow 0"));
+        });
+        await _node.ReshardAsync("1");
+        Assert.StartsWith("-SLOTLOST", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 2 slow 0"));
+    }
+
+    [Fact]
+    public async Task A_slot_that_is_lost_after_the_seal_keeps_its_shard_until_it_is_dropped()
+    {
+        await _node.ReshardAsync("1");
+        await _node.CallAsync("CLUSTER REPLSLOT DROP 1 audit");
+        (await _http.PutAsync("api/slots?maxBytes=0&maxIdle=1", null)).EnsureSuccessStatusCode();
+        await Client.EventuallyAsync(async () =>
+            Assert.Contains("idle-timeout", $"{JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]![0]}"));
+        // Another move gives the cluster the time to drop a shard.
+        await _node.ReshardAsync("2");
+        await _node.CallAsync("CLUSTER REPLSLOT DROP 2 audit");
+        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([0, 3, 4], Feed.Shards)));
+        await Feed.DropAsync();
+        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([3, 4], Feed.Shards)));
+    }
+
+    [Fact]
+    public async Task Slots_that_are_created_or_dropped_during_moves_are_in_all_children_or_in_none()
+    {
+        var moves = Task.Run(async () =>
+        {
+            foreach (string goal in (string[])["3", "1", "2"]) await _node.ReshardAsync(goal);
+        });
+        for (int number = 0; !moves.IsCompleted; number++)
+        {
+            await _node.Changes($"s{number}").CreateAsync();
+            await _node.Changes($"s{number - 1}").DropAsync();
+            foreach (var shard in JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray())
+            {
+                if (shard!["life"] is not null) continue;
+                // A child that is not open yet gives no answer.
+                string ask = $"CLUSTER REPLSLOT ADVANCE {shard["shard"]}";
+                Assert.Matches("^([0-9]|-TRYAGAIN)", await _node.CallAsync($"{ask} s{number} 0"));
+                Assert.Matches("^-(NOSLOT|SEALED|TRYAGAIN)", await _node.CallAsync($"{ask} s{number - 1} 0"));
+            }
+        }
+
+        await moves;
+    }
+
+    private static IEnumerable<string> TextOf(IEnumerable<ChangeBatch> batches) => batches.SelectMany(batch => batch.Changes)
+        .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}");
+
+    /// <summary>Until the key "end" changes.</summary>
+    private async Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit")
+    {
+        var batches = new List<ChangeBatch>();
+        await foreach (var batch in _node.Changes(slot).ReadAsync(cancellationToken: _deadline.Token))
+        {
+            batches.Add(batch);
+            if (batch.Changes.Any(change => change.Key.Span.SequenceEqual("end"u8))) break;
+        }
+
+        return batches;
+    }
+}

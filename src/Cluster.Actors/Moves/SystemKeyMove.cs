@@ -1,3 +1,6 @@
+using System.Text;
+using Cluster.Actors.PageLogs;
+using Cluster.Commands.Scripting;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Moves;
@@ -14,15 +17,40 @@ internal interface IChildWrites
 /// <param name="map">With the move under way.</param>
 internal sealed class SystemKeyMove(ShardMap map, IChildWrites to)
 {
-    /// <summary>The hash slot in database 0 that a system key follows. Null for one of which each shard has its own.</summary>
-    public static int? SlotOf(ReadOnlySpan<byte> key) => null;
+    private readonly ScriptMove _scripts = new(map, to);
+    private readonly CatalogMove _catalogs = new(map, to);
 
+    /// <summary>The hash slot in database 0 that a system key follows. Null for one of which each shard has its own.</summary>
+    public static int? SlotOf(ReadOnlySpan<byte> key) => PageLogFormat.SlotOfKey(key) ?? JournalKeys.SlotOf(key);
+
+    /// <exception cref="MoveRefusedException">The key cannot move, or is of an unknown kind.</exception>
     public void Change(int parent, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isPut)
     {
-        if (SlotOf(key) is { } slot) Send(map.Finished.ShardOf(0, slot), key, value, isPut);
-        else if (parent == map.Parents[0] && key[SystemKeys.Prefix.Length..].StartsWith("sc/"u8))
+        // Without a pin they are of a finished import, or of one that the missing token stops before its first key.
+        if (ImportCommands.IsPage(key)) return;
+        var name = key[SystemKeys.Prefix.Length..];
+        if (SlotOf(key) is { } slot)
+        {
+            if (!map[parent].Keys.Owns(0, slot)) throw Refused(parent, name, "belongs to another shard");
+            Send(map.Finished.ShardOf(0, slot), key, value, isPut);
+        }
+        else if (key.SequenceEqual(PageLogFormat.CatalogKey)) _catalogs.Change(parent, value, isPut);
+        else if (key.StartsWith(StoredScripts.SourcePrefix)) _scripts.Change(parent, key, value, isPut);
+        else if (name.StartsWith("fn/"u8))
+        {
+            // Every shard has all acknowledged changes of the functions, and one shard's keys agree with each other.
+            if (parent != map.Parents[0]) return;
             foreach (int child in map.Children) Send(child, key, value, isPut);
+        }
+        else if (key.SequenceEqual(ImportCommands.Pin))
+        {
+            if (isPut) throw new MoveRefusedException("an import is unfinished: complete it, or end it with `cluster import --finish`");
+        }
+        else if (!StoredScripts.IsOfOrder(key)) throw Refused(parent, name, "is of an unknown kind");
     }
+
+    private static MoveRefusedException Refused(int parent, ReadOnlySpan<byte> name, string why) =>
+        new($"the system key '{Encoding.UTF8.GetString(name[..Math.Min(name.Length, 80)])}' of shard {parent} {why}");
 
     private void Send(int child, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isPut)
     {

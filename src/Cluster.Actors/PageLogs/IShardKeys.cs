@@ -6,7 +6,8 @@ namespace Cluster.Actors.PageLogs;
 internal readonly record struct KeyChange(byte[] Key, ReadOnlyMemory<byte>? Value = null);
 
 /// <summary>A committed value, and the token that stays valid only while the value is unchanged.</summary>
-internal readonly record struct WatchedValue(byte[]? Value, WatchToken Token);
+/// <param name="WasRefused">The changes that were sent with the read have certainly not been applied.</param>
+internal readonly record struct WatchedValue(byte[]? Value, WatchToken Token, bool WasRefused = false);
 
 /// <summary>What a page log needs of its shard. After a <see cref="PageLogException"/> a write may still take effect.</summary>
 internal interface IShardKeys

@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.PageLogs;
@@ -12,8 +13,9 @@ public sealed class PageLog : IPageLogReader
 
     private readonly bool _local;
 
-    public PageLog(ShardRouter router, int shard, string name)
-        : this(new RoutedShardKeys(router, shard), name)
+    /// <summary>The log KIND/NAME, in whichever shard has the key NAME of database 0.</summary>
+    public PageLog(ShardRouter router, string kind, string name)
+        : this(new RoutedShardKeys(router, HashSlot.Of(Encoding.UTF8.GetBytes(name))), $"{kind}/{name}")
     {
     }
 

@@ -18,4 +18,7 @@ public enum PageLogProblem
 public sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
 {
     public PageLogProblem Problem { get; } = problem;
+
+    /// <summary>The lease was lost, and the change under way has certainly not been committed.</summary>
+    internal bool HadNoEffect { get; init; }
 }

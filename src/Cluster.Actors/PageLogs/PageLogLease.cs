@@ -21,6 +21,9 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
     private WatchToken _token = stored.Token;
     private bool _ended;
 
+    /// <summary>An attempt of the change under way has not been refused.</summary>
+    private bool _mayHaveCommitted;
+
     public PageLogHead Head => _head;
 
     /// <summary>Why the change under way is being repeated.</summary>
@@ -32,6 +35,7 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
         await _gate.WaitAsync(lifetime).ConfigureAwait(false);
         try
         {
+            _mayHaveCommitted = false;
             if (_ended) throw Lost();
             var changes = new List<KeyChange>();
             var next = change(_head, changes) with { Revision = _head.Revision + 1 };
@@ -75,6 +79,7 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
         try
         {
             var found = await log.Keys.ExchangeAsync(_key, _token, changes).WaitAsync(lifetime).ConfigureAwait(false);
+            _mayHaveCommitted |= !found.WasRefused;
             var head = PageLogFormat.ReadHead(found.Value);
             if (!head.IsSameRevision(next) && !head.IsSameRevision(_head)) throw Lost(); // I1
             _token = found.Token;
@@ -82,10 +87,11 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
         }
         catch (PageLogException e) when (e.Problem == PageLogProblem.Unavailable)
         {
-            _problem = e.Message;
+            (_problem, _mayHaveCommitted) = (e.Message, true);
             return false;
         }
     }
 
-    private PageLogException Lost() => new(PageLogProblem.LeaseLost, $"generation {_head.Generation} of {log.Name} has ended");
+    private PageLogException Lost() =>
+        new(PageLogProblem.LeaseLost, $"generation {_head.Generation} of {log.Name} has ended") { HadNoEffect = !_mayHaveCommitted };
 }

@@ -4,71 +4,80 @@ using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Actors.PageLogs;
 
-/// <summary>Reaches a shard through the router, as a client connection does. Writes always wait for a quorum.</summary>
-internal sealed class RoutedShardKeys(ShardRouter router, int shard) : IShardKeys
+/// <summary>
+/// Reaches the shard of a hash slot of database 0 through the router, as a client connection does. Writes always wait for a quorum.
+/// Invariant: a value comes from the shard that had the slot before and after the read. This matters for a key that each shard has.
+/// </summary>
+internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
 {
-    public Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local)
+    public async Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local) => (await SubmitAsync((batch, _) =>
     {
-        var batch = CommandBatch.Rent();
         batch.ReadOnly = local;
         foreach (byte[] key in keys) batch.Add(CommandKind.Get, key);
-        return SubmitAsync(batch);
-    }
+    }).ConfigureAwait(false)).Replies;
 
-    public Task SetAsync(byte[] key, byte[] value)
-    {
-        var batch = CommandBatch.Rent();
-        batch.Add(CommandKind.Set, key, value);
-        return SubmitAsync(batch);
-    }
+    public Task SetAsync(byte[] key, byte[] value) => SubmitAsync((batch, _) => batch.Add(CommandKind.Set, key, value));
 
     public async Task<WatchedValue> ExchangeAsync(byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes)
     {
-        var batch = CommandBatch.Rent();
-        if (changes.Count > 0)
+        var (replies, first) = await SubmitAsync((batch, isRepeated) =>
         {
-            var commands = CommandBatch.Rent();
-            foreach (var (key, value) in changes)
-                commands.Add(value is null ? CommandKind.Delete : CommandKind.Set, key, value.GetValueOrDefault().Span);
-            batch.BeginTransaction(watches: 1, writes: true);
-            batch.AddWatch(guard, token);
-            batch.EndTransaction(commands);
-            commands.Release();
-        }
-
-        // In this order: a change between the two invalidates the token.
-        batch.Add(CommandKind.Watch, guard);
-        batch.Add(CommandKind.Get, guard);
-        var replies = await SubmitAsync(batch).ConfigureAwait(false);
-        return new WatchedValue(replies[^1], WatchToken.Read(replies[^2]));
+            // After a move the token is invalid, so only the read is repeated.
+            if (changes.Count > 0 && !isRepeated) AddTransaction(batch, guard, token, changes);
+            // In this order: a change between the two invalidates the token.
+            batch.Add(CommandKind.Watch, guard);
+            batch.Add(CommandKind.Get, guard);
+        }).ConfigureAwait(false);
+        return new WatchedValue(replies[^1], WatchToken.Read(replies[^2]), WasRefused: first == ReplyKind.Nil);
     }
 
-    private async Task<byte[]?[]> SubmitAsync(CommandBatch batch)
+    private static void AddTransaction(CommandBatch batch, byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes)
     {
-        var call = new Call();
-        batch.Owner = call;
-        batch.Policy = WritePolicy.Quorum;
-        try
-        {
-            if (!router.QueueOf(shard).Submit(batch)) throw Unavailable("its queue is full, or it is not running");
-            await call.Task.ConfigureAwait(false);
-            var replies = new byte[]?[batch.Count];
-            for (int i = 0; i < replies.Length; i++)
-            {
-                var kind = batch.ReplyTo(i).Kind;
-                if (kind == ReplyKind.Error) throw Unavailable(Encoding.UTF8.GetString(batch.ReplyBytes(i)));
-                if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();
-            }
-
-            return replies;
-        }
-        finally
-        {
-            batch.Release();
-        }
+        var commands = CommandBatch.Rent();
+        foreach (var (key, value) in changes)
+            commands.Add(value is null ? CommandKind.Delete : CommandKind.Set, key, value.GetValueOrDefault().Span);
+        batch.BeginTransaction(watches: 1, writes: true);
+        batch.AddWatch(guard, token);
+        batch.EndTransaction(commands);
+        commands.Release();
     }
 
-    private PageLogException Unavailable(string cause) => new(PageLogProblem.Unavailable, $"shard {shard}: {cause}");
+    private static byte[]?[] RepliesOf(CommandBatch batch, int shard)
+    {
+        var replies = new byte[]?[batch.Count];
+        for (int i = 0; i < replies.Length; i++)
+        {
+            var kind = batch.ReplyTo(i).Kind;
+            if (kind == ReplyKind.Error) throw Unavailable(shard, Encoding.UTF8.GetString(batch.ReplyBytes(i)));
+            if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();
+        }
+
+        return replies;
+    }
+
+    private static PageLogException Unavailable(int shard, string cause) => new(PageLogProblem.Unavailable, $"shard {shard}: {cause}");
+
+    /// <summary>Repeats the batch if the slot has moved meanwhile. Also returns the first reply of the first attempt.</summary>
+    private async Task<(byte[]?[] Replies, ReplyKind First)> SubmitAsync(Action<CommandBatch, bool> fill)
+    {
+        for (ReplyKind? first = null; ;)
+        {
+            var (batch, call, shard) = (CommandBatch.Rent(), new Call(), router.Map.ShardOf(0, slot));
+            try
+            {
+                fill(batch, first is not null);
+                (batch.Owner, batch.Policy) = (call, WritePolicy.Quorum);
+                if (!router.QueueOf(shard).Submit(batch)) throw Unavailable(shard, "its queue is full, or it is not running");
+                await call.Task.ConfigureAwait(false);
+                first ??= batch.ReplyTo(0).Kind;
+                if (router.Map.ShardOf(0, slot) == shard) return (RepliesOf(batch, shard), first.Value);
+            }
+            finally
+            {
+                batch.Release();
+            }
+        }
+    }
 
     private sealed class Call() : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IBatchOwner
     {

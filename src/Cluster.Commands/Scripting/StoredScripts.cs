@@ -6,7 +6,9 @@ internal sealed class StoredScripts
     public const int CountMax = 4096;
     public const int BytesMax = 32 << 20;
 
-    private static readonly byte[] StateKey = ScriptKeys.Of("sc/state");
+    public static readonly byte[] StateKey = ScriptKeys.Of("sc/state"), SourcePrefix = ScriptKeys.Of("sc/source/");
+
+    private static readonly byte[] OrderPrefix = ScriptKeys.Of("sc/order/");
 
     private readonly Keyspace _keys;
     private long _first;
@@ -34,12 +36,7 @@ internal sealed class StoredScripts
         while (stored._next - stored._first >= CountMax || stored._bytes + source.Length > BytesMax) stored.RemoveOldest();
         keys.Staged.Put(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]), source);
         keys.Staged.Put(OrderKey(stored._next), hash);
-
-        var state = keys.RentBuffer();
-        state.AppendVarint(stored._first);
-        state.AppendVarint(stored._next + 1);
-        state.AppendVarint(stored._bytes + source.Length);
-        keys.Staged.Put(StateKey, state.Span);
+        keys.Staged.Put(StateKey, WriteState(keys.RentBuffer(), stored._first, stored._next + 1, stored._bytes + source.Length));
     }
 
     public static void Clear(Keyspace keys)
@@ -50,9 +47,21 @@ internal sealed class StoredScripts
         keys.Staged.Delete(StateKey);
     }
 
-    private static ReadOnlySpan<byte> SourceKey(scoped ReadOnlySpan<byte> hash, Span<byte> to) => ScriptKeys.Of("sc/source/"u8, hash, to);
+    /// <summary>Whether the key only says in which order the sources came.</summary>
+    public static bool IsOfOrder(ReadOnlySpan<byte> key) => key.StartsWith(OrderPrefix) || key.SequenceEqual(StateKey);
 
-    private static byte[] OrderKey(long number) => ScriptKeys.Of($"sc/order/{number}");
+    public static byte[] OrderKey(long number) => ScriptKeys.Of($"sc/order/{number}");
+
+    public static ReadOnlySpan<byte> WriteState(ByteBuffer to, long first, long next, long bytes)
+    {
+        to.Clear();
+        to.AppendVarint(first);
+        to.AppendVarint(next);
+        to.AppendVarint(bytes);
+        return to.Span;
+    }
+
+    private static ReadOnlySpan<byte> SourceKey(scoped ReadOnlySpan<byte> hash, Span<byte> to) => ScriptKeys.Of("sc/source/"u8, hash, to);
 
     private void RemoveOldest()
     {

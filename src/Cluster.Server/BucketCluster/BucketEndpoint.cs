@@ -18,7 +18,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
 {
     public const string Path = "/api/buckets";
 
-    private const int SmallBodyBytes = 64 << 10;
+    private const int SmallBodyBytes = 64 << 10, WriteAttemptsMax = 5;
 
     private static readonly TimeSpan ChangePoll = TimeSpan.FromMilliseconds(20);
 
@@ -120,15 +120,34 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
     private Task<T> ParseAsync<T>(Func<ReadOnlyMemory<byte>, T> parse, ReadOnlyMemory<byte> body) =>
         body.Length <= SmallBodyBytes ? Task.FromResult(parse(body)) : Buckets.Readers.RunAsync(() => parse(body), Aborted);
 
+    /// <summary>The lease passes to another node with the leadership, or in a move. A write that it has refused follows it.</summary>
     private async Task WriteAsync(BucketRequest request, ReadOnlyMemory<byte> body)
     {
-        var (name, shard, isDrop) = (request.Bucket, Buckets.ShardOf(request.Bucket), request.Command == BucketRequest.Drop);
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                bool mayForward = attempt > 1 || !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader);
+                await WriteOnceAsync(request, body, mayForward).ConfigureAwait(false);
+                return;
+            }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost && attempt < WriteAttemptsMax)
+            {
+                Aborted.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    private async Task WriteOnceAsync(BucketRequest request, ReadOnlyMemory<byte> body, bool mayForward)
+    {
+        var (name, isDrop) = (request.Bucket, request.Command == BucketRequest.Drop);
         if (isDrop && (!body.IsEmpty || context.Request.Query.Count > 0))
             throw new BadHttpRequestException($"this would delete the whole bucket; to delete documents, POST to {Path}/{name}/delete");
         // This read also waits for an election, so the write is not forwarded to a leader that is gone.
         var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
         if (isDrop ? head.Position == 0 : request.Command == "vacuum" && !BucketLog.Exists(head)) throw NoBucket(name);
-        if (await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
+        var shard = Buckets.ShardOf(name);
+        if (mayForward && await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
         var write = isDrop || request.Command == "vacuum" ? null : await AdmitAsync(request, body, head).ConfigureAwait(false);
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>

@@ -12,9 +12,11 @@ internal static class BucketLog
     public const int DeletionLevel = 8;
     public const int SnapshotLevel = 9;
 
-    public static string NameOf(string bucket) => "bucket/" + bucket;
+    private const string Kind = "bucket";
 
-    public static PageLog Of(ShardRouter router, string bucket) => new(router, PageLogName.ShardOf(router, bucket), NameOf(bucket));
+    public static string NameOf(string bucket) => $"{Kind}/{bucket}";
+
+    public static PageLog Of(ShardRouter router, string bucket) => new(router, Kind, bucket);
 
     /// <summary>The key of the shard that each deletion of the bucket sets first.</summary>
     public static byte[] DeletionKey(string bucket) => PageLog.FirstEntryKey(NameOf(bucket), DeletionLevel);

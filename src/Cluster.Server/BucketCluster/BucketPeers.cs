@@ -11,7 +11,7 @@ namespace Cluster.Node.BucketCluster;
 /// <summary>Requests about buckets to other nodes. They only save time: safety rests on the lease.</summary>
 internal sealed class BucketPeers : IDisposable
 {
-    /// <summary>Names the node for which a request is meant. Such a request is not forwarded again.</summary>
+    /// <summary>Names the node for which a request is meant. It forwards the request only if it loses the lease.</summary>
     public const string TargetHeader = "Cluster-Node";
 
     public const long WakeIntervalMillis = 10_000;
@@ -35,7 +35,7 @@ internal sealed class BucketPeers : IDisposable
     /// <summary>Passes a write to the shard's leader, so that nodes do not compete for the lease. False if this node must run it.</summary>
     public async Task<bool> TryForwardAsync(HttpContext context, ReadOnlyMemory<byte> body, ShardCell shard)
     {
-        if (context.Request.Headers.ContainsKey(TargetHeader) || shard.Leadership.Leader is not { } leader) return false;
+        if (shard.Leadership.Leader is not { } leader) return false;
         using var request = RequestTo(leader, context.Request.Method, BucketRequest.RawTarget(context));
         if (request is null) return false;
         // With content, even empty, the client never repeats a request by itself.

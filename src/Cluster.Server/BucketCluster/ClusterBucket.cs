@@ -158,6 +158,11 @@ internal sealed class ClusterBucket : IAsyncDisposable
                 EndLease();
                 throw new UnknownOutcomeException(e);
             }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
+            {
+                EndLease();
+                throw;
+            }
             catch (Exception e) when (WriteGroup.IsDamage(e))
             {
                 Rebuild(e);
@@ -166,7 +171,18 @@ internal sealed class ClusterBucket : IAsyncDisposable
         }
     }
 
-    private void Append(IEnumerable<ReplicationBatch> batches) => _lease!.Commit(batches, sending: () => _hasAppended = true); // I1
+    private void Append(IEnumerable<ReplicationBatch> batches)
+    {
+        try
+        {
+            _lease!.Commit(batches, sending: () => _hasAppended = true); // I1
+        }
+        catch (PageLogException e) when (e.HadNoEffect)
+        {
+            _hasAppended = false;
+            throw;
+        }
+    }
 
     private void Acquire()
     {

@@ -86,7 +86,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null) =>
         UseAsync(name, bucket => bucket.ReadAsync(head, local, read, mayRepeat));
 
-    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[PageLogName.ShardOf(Router, name)];
+    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
 
     public Task<PageLogHead> ReadHeadAsync(string name, bool local = false) =>
         (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token);

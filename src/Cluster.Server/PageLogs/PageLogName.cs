@@ -1,6 +1,4 @@
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Node.Resp;
 
 namespace Cluster.Node.PageLogs;
 
@@ -12,7 +10,6 @@ internal static class PageLogName
     public static bool IsValid(string name) =>
         name.Length is > 0 and <= 64 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
-    /// <summary>The shard of the Redis key with that name.</summary>
-    public static int ShardOf(ShardRouter router, string name) =>
-        HashSlot.ToShard(HashSlot.Of(Encoding.UTF8.GetBytes(name)), router.Shards);
+    /// <summary>That of the Redis key with that name. Its log is in the shard that has this slot of database 0 at the moment.</summary>
+    public static int SlotOf(string name) => HashSlot.Of(Encoding.UTF8.GetBytes(name));
 }

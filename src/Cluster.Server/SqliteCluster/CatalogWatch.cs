@@ -24,13 +24,24 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
         await peers.AskAsync<DatabaseDocument>(node, HttpMethod.Get, $"{SqliteEndpoint.Path}/{name}?txid=latest").ConfigureAwait(false)
             is not null;
 
-    public Task RunAsync(ShardRouter router, ShardDirectory shards, CancellationToken stop) => Task.WhenAll(
-    [
-        .. Enumerable.Range(0, router.Shards).Select(shard => FollowAsync(router, shards[shard], stop)),
-        RepeatAsync(() => Task.Run(databases.RemoveDeletedFolders, stop), stop),
-        RepeatAsync(() => TellNewNodesAsync().WaitAsync(stop), stop),
-    ]);
+    public async Task RunAsync(ShardRouter router, ShardDirectory shards, CancellationToken stop)
+    {
+        var following = new Dictionary<int, Task>();
+        await Task.WhenAll(
+            RepeatAsync(FollowNewShards, stop),
+            RepeatAsync(() => Task.Run(databases.RemoveDeletedFolders, stop), stop),
+            RepeatAsync(() => TellNewNodesAsync().WaitAsync(stop), stop)).ConfigureAwait(false);
+        await Task.WhenAll(following.Values).ConfigureAwait(false);
 
+        Task FollowNewShards()
+        {
+            foreach (int shard in ClusterDatabases.ShardsIn(router.Map))
+                if (!following.ContainsKey(shard)) following[shard] = FollowAsync(router, shards[shard], stop);
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Ends when a move has replaced the shard.</summary>
     private Task FollowAsync(ShardRouter router, ShardCell shard, CancellationToken stop)
     {
         var (rounds, seenLsn, state) = (0, -1L, CatalogState.Empty);
@@ -46,7 +57,7 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
                 var pages = DatabaseContext.LogOf(router, name);
                 await new DatabaseCatalog(pages.Keys).FinishDeletionAsync(name, pages, resp.NodeId, stop).ConfigureAwait(false);
             }
-        }, stop);
+        }, stop, goesOn: () => router.Map.Is(shard.Shard, ShardLife.Serving));
     }
 
     /// <summary>Not only the writer does so. It may die before the next leader has heard of any database.</summary>
@@ -57,9 +68,9 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
             if (await TellAsync(peers, node, created.Name).ConfigureAwait(false)) _told.Add(node.Id);
     }
 
-    private async Task RepeatAsync(Func<Task> step, CancellationToken stop)
+    private async Task RepeatAsync(Func<Task> step, CancellationToken stop, Func<bool>? goesOn = null)
     {
-        for (string? problem = null; !stop.IsCancellationRequested;)
+        for (string? problem = null; !stop.IsCancellationRequested && goesOn?.Invoke() != false;)
         {
             try
             {

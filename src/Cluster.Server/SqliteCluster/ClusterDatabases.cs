@@ -94,20 +94,24 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     public async ValueTask<ClusterDatabase?> FindAsync(string name, bool confirm, CancellationToken cancellation)
     {
         if (Find(name) is { } open && (!confirm || IsConfigured(name))) return open;
-        await RefreshAsync(ShardOf(name), cancellation).ConfigureAwait(false);
+        await RefreshAsync(PageLogName.SlotOf(name), cancellation).ConfigureAwait(false);
         return Find(name);
     }
 
-    /// <summary>Needs a quorum only if the catalog has changed.</summary>
+    /// <summary>The serving shards that can have a catalog.</summary>
+    public static IEnumerable<int> ShardsIn(ShardMap map) => map.Serving.Where(shard => map[shard].Keys.Has(0));
+
+    /// <summary>Needs a quorum only if the catalog has changed. After a move it reads that of one of the shard's children.</summary>
     public async Task<CatalogState> FollowAsync(int shard, CancellationToken cancellation)
     {
-        var local = await CatalogOf(shard).ReadAsync(local: true, cancellation).ConfigureAwait(false);
+        int slot = _node!.Router.Map[shard].Keys.SlotsOf(0).First;
+        var local = await CatalogAt(slot).ReadAsync(local: true, cancellation).ConfigureAwait(false);
         lock (_gate)
         {
-            if (_problem is null && _catalogs.TryGetValue(shard, out var known) && known.Revision >= local.Revision) return known;
+            if (_problem is null && _catalogs.TryGetValue(ShardAt(slot), out var known) && known.Revision >= local.Revision) return known;
         }
 
-        return await RefreshAsync(shard, cancellation).ConfigureAwait(false);
+        return await RefreshAsync(slot, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Blocks. On Windows it fails while an application has a file open.</summary>
@@ -117,7 +121,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         {
             lock (_gate)
             {
-                if (!_closing.IsCompleted || !_catalogs.TryGetValue(ShardOf(name), out var catalog) || catalog.IdOf(name) == id) continue;
+                int shard = ShardAt(PageLogName.SlotOf(name));
+                if (!_closing.IsCompleted || !_catalogs.TryGetValue(shard, out var catalog) || catalog.IdOf(name) == id) continue;
             }
 
             _root.Delete(name, id);
@@ -148,26 +153,37 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
 
     private static Task CloseAsync(ClusterDatabase database) => database.DisposeAsync().AsTask();
 
-    private int ShardOf(string name) => PageLogName.ShardOf(_node!.Router, name);
+    private int ShardAt(int slot) => _node!.Router.Map.ShardOf(0, slot);
 
-    private DatabaseCatalog CatalogOf(int shard) => new(new RoutedShardKeys(_node!.Router, shard));
+    private DatabaseCatalog CatalogAt(int slot) => new(new RoutedShardKeys(_node!.Router, slot));
 
-    private async Task<CatalogState> RefreshAsync(int shard, CancellationToken cancellation)
+    /// <summary>Reads the catalog of the shard that has the hash slot.</summary>
+    private async Task<CatalogState> RefreshAsync(int slot, CancellationToken cancellation)
     {
-        var state = await CatalogOf(shard).ReadAsync(local: false, cancellation).ConfigureAwait(false);
-        lock (_gate)
+        while (true)
         {
-            if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
-            if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
-            _catalogs[shard] = state;
-            var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
-            if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
-            if (!state.Databases.IsEmpty) Watch();
-            foreach (string name in state.Databases.Keys)
-                if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
-            _problem = null;
-            return state;
+            int shard = ShardAt(slot);
+            var state = await CatalogAt(slot).ReadAsync(local: false, cancellation).ConfigureAwait(false);
+            lock (_gate)
+            {
+                // A parent's catalog must not undo what a child's has shown.
+                if (ShardAt(slot) == shard) return Adopt(shard, state);
+            }
         }
+    }
+
+    private CatalogState Adopt(int shard, CatalogState state)
+    {
+        if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
+        if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
+        _catalogs[shard] = state;
+        var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
+        if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
+        if (!state.Databases.IsEmpty) Watch();
+        foreach (string name in state.Databases.Keys)
+            if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
+        _problem = null;
+        return state;
     }
 
     private DatabaseFolder Prepare(string name, string id)
@@ -185,7 +201,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     private void Open(string name, string id, DatabaseFolder folder)
     {
         var (log, logger) = (DatabaseContext.LogOf(_node!.Router, name), _node.Logs.CreateLogger($"sqlite/{name}"));
-        var context = new DatabaseContext(name, log, _node.Shards[ShardOf(name)], folder, _settings, logger) { Id = id };
+        int slot = PageLogName.SlotOf(name);
+        var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger) { Id = id };
         _all = [.. _all, new ClusterDatabase(context, _node.Self)];
     }
 

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
 using Cluster.Node.Http;
-using Cluster.Storage.Keys;
 
 namespace Cluster.Node.SqliteCluster;
 
@@ -29,7 +28,7 @@ internal sealed record CatalogState(int Version, long Revision, ImmutableDiction
 /// </summary>
 internal sealed class DatabaseCatalog(IShardKeys keys)
 {
-    private static readonly byte[] Key = [.. SystemKeys.Prefix, .. "sqlite-catalog"u8];
+    private static readonly byte[] Key = PageLogFormat.CatalogKey;
 
     public async Task<CatalogState> ReadAsync(bool local, CancellationToken cancellation) =>
         Parse((await keys.GetAsync([Key], local).WaitAsync(cancellation).ConfigureAwait(false))[0]);
@@ -102,7 +101,7 @@ internal sealed class DatabaseCatalog(IShardKeys keys)
         var (token, changes) = (WatchToken.Unknown, Array.Empty<KeyChange>());
         while (true)
         {
-            (byte[]? value, token) = await keys.ExchangeAsync(Key, token, changes).WaitAsync(cancellation).ConfigureAwait(false);
+            (byte[]? value, token, _) = await keys.ExchangeAsync(Key, token, changes).WaitAsync(cancellation).ConfigureAwait(false);
             var state = Parse(value);
             var found = state.Databases.GetValueOrDefault(name);
             var wanted = change(found);

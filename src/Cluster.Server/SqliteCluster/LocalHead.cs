@@ -13,7 +13,7 @@ internal sealed class LocalHead(DatabaseContext database)
     private readonly PageLog _log = database.Log.Local;
     private volatile PageLogHead _current = PageLogHead.Empty;
     private long _requested;
-    private long _lsn = -1;
+    private (int Shard, long Lsn) _seen = (0, -1);
     private long _readAt;
 
     public PageLogHead Current => _current;
@@ -25,11 +25,12 @@ internal sealed class LocalHead(DatabaseContext database)
     {
         lock (_gate)
         {
-            long lsn = database.Shard.CommitLsn;
-            if (database.Shard.IsRunning ? lsn == _lsn : Environment.TickCount64 - _readAt < RemotePollMillis) return _current;
+            var shard = database.Shard;
+            var now = (shard.Shard, shard.CommitLsn);
+            if (shard.IsRunning ? now == _seen : Environment.TickCount64 - _readAt < RemotePollMillis) return _current;
             _current = _log.ReadHeadAsync(cancellation).Await();
             Volatile.Write(ref _requested, _log.ReadReleaseRequestAsync(cancellation).Await());
-            (_lsn, _readAt) = (lsn, Environment.TickCount64);
+            (_seen, _readAt) = (now, Environment.TickCount64);
             return _current;
         }
     }

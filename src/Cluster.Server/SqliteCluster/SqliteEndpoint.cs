@@ -54,8 +54,8 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
     public async Task ListAsync()
     {
         // The list is this node's view, so it does not fail for a shard without a quorum.
-        int unread = databases.IsWatching ? 0 : resp.Backend!.Router.Shards;
-        var reads = Enumerable.Range(0, unread).Select(Task (shard) => databases.FollowAsync(shard, _timeout));
+        var unread = databases.IsWatching ? [] : ClusterDatabases.ShardsIn(resp.Backend!.Router.Map);
+        var reads = unread.Select(Task (shard) => databases.FollowAsync(shard, _timeout));
         await Task.WhenAll(reads).WaitAsync(ListPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ReplyAsync(new DatabaseList([.. databases.All.Where(IsShown).Select(StatusOf)])).ConfigureAwait(false);
     }

@@ -37,7 +37,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await InsertAsync(a, 1);
         var stale = await HeadAsync();
         await InsertAsync(b, 2);
-        await Assert.ThrowsAsync<UnknownOutcomeException>(() => a.WriteAsync(stale, Insert(3)));
+        Assert.Equal(PageLogProblem.LeaseLost, (await Assert.ThrowsAsync<PageLogException>(() => a.WriteAsync(stale, Insert(3)))).Problem);
         Assert.Equal(BucketError.DuplicateKey, (await Assert.ThrowsAsync<BucketException>(() => InsertAsync(a, 2))).Error);
         await InsertAsync(a, 4);
         await b.WriteAsync(await HeadAsync(), new(open => new("deleted", open.Delete(BucketQuery.ById(4)))));

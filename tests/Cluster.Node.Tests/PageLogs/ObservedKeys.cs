@@ -6,7 +6,7 @@ namespace Cluster.Node.Tests.PageLogs;
 /// <summary>A real shard whose writes a test can lose, repeat or delay. Remembers every key that was ever named in one.</summary>
 internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
 {
-    private readonly RoutedShardKeys _shard = new(router, shard: 0);
+    private readonly RoutedShardKeys _shard = new(router, slot: 0);
     private readonly HashSet<string> _named = [];
 
     /// <summary>Runs in place of a write and gets the function that sends it.</summary>

@@ -27,7 +27,7 @@ internal sealed class TestDatabase : IAsyncDisposable
         var folder = new DatabaseFolder(Root, "app", OnRequest.KeepSetAside);
         folder.ResetWork();
         Database = new ClusterDatabase(
-            new DatabaseContext("app", log, _cell, folder, settings ?? OnRequest, NullLogger.Instance),
+            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance),
             new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty)
             {
                 ReleaseTimeout = 2 * Patience,

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Topology;
@@ -27,6 +28,9 @@ internal sealed class RetiredShards(TimeSpan keep)
     }
 
     private static bool IsRead(ShardCell cell) => cell is { State: ShardState.Leading, SealedAt: > 0, Slots: { Leads: true } report }
-        && report.Slots.All(status =>
-            status.Slot is { Kind: ReplicationSlotKind.Replica } or { IsValid: false } || status.Slot.Restart.Value > cell.SealedAt);
+        && report.Slots.All(status => IsDone(status.Slot, cell.SealedAt));
+
+    /// <summary>The children do not know of a loss after the seal. Without this shard, its consumer would silently skip changes.</summary>
+    private static bool IsDone(ReplicationSlot slot, long seal) => slot.Kind == ReplicationSlotKind.Replica || slot.Restart.Value > seal
+        || (!slot.IsValid && (slot.InvalidatedBy.Value < seal || slot.Name == ArchiveSource.SlotName));
 }

@@ -44,6 +44,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly ArchiveRound _lease;
     private readonly ArchiveRound _takeover;
     private readonly ArchiveRound _newest;
+    private readonly ArchiveRound _info;
+    private readonly ArchiveRound _infoCheck;
+    private readonly ShardDirectory _directory;
     private readonly ArchiveHeartbeat _heartbeat;
     private readonly ArchiveSlots _slots;
     private readonly ArchiveBacklogMonitor _behind;
@@ -53,6 +56,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly Leaderships _led;
     private readonly SnapshotQueue _snapshots;
     private readonly Dictionary<int, int> _problemLooks = [];
+    private ShardMap? _map;
     private int _snapshotsWanted;
     private long _wakeAt = long.MaxValue;
     private long _warnedAt = long.MinValue / 2;
@@ -63,7 +67,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
     public ArchiveSchedulerActor(NodeContext node, NodeShards shards, ArchiveContext archive)
     {
-        (_node, _archive, _archiver) = (node, archive, archive.Archiver);
+        (_node, _archive, _archiver, _directory) = (node, archive, archive.Archiver, shards.Directory);
         _clock = new MonotonicClock(node.Time);
         _heartbeat = new ArchiveHeartbeat(archive);
         _behind = new ArchiveBacklogMonitor(archive.Settings, shards.Directory, _log);
@@ -87,13 +91,15 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             new("checking archived objects",
                 archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload,
                 _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
-            new("writing the cluster info", InfoInterval, Quietly(_archiver.UploadClusterInfoAsync), SpeaksForAll),
+            new("writing the cluster info", InfoInterval, UploadInfoAsync, SpeaksForAll),
+            new("reading the cluster info", Second / 4, Quietly(_archiver.ReadClusterInfoAsync),
+                () => MayUpload() && _directory.Map is { IsMoving: true } map && map.Moves > _archiver.DescribedMove),
             new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll,
                 _clock.Now + FirstClearingMicros),
             new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync),
                 () => MayUpload() && _heartbeat.HasGoodNews),
         ];
-        (_lease, _takeover, _newest) = (_rounds[0], _rounds[1], _rounds[2]);
+        (_lease, _takeover, _newest, _info, _infoCheck) = (_rounds[0], _rounds[1], _rounds[2], _rounds[6], _rounds[7]);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -133,10 +139,24 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         return false;
     };
 
+    /// <summary>Returns true if the map has changed meanwhile.</summary>
+    private async Task<bool> UploadInfoAsync(CancellationToken cancellation)
+    {
+        var history = _archiver.History;
+        await _archiver.UploadClusterInfoAsync(cancellation).ConfigureAwait(false);
+        return _archiver.History != history;
+    }
+
     private void OnTick()
     {
         _wakeAt = long.MaxValue;
         Wake(_clock.Now + (long)(_archive.Settings.RpoTarget / 4).TotalMicroseconds);
+        if (_directory.Map is var map && map != _map)
+        {
+            (_map, _archiver.History) = (map, ArchivedMap.Of(map));
+            _info.Hurry(_clock.Now);
+        }
+
         if (_led.Look(_clock.Now))
         {
             _archiver.Lead([.. _led.Sources]);
@@ -255,11 +275,13 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         {
             _archive.Report = new ArchiveReport(
                 _archiver.Address, _archiver.IsExcluded, shards,
-                [.. _rounds.Where(static round => round.Failure is not null).Select(static round => $"{round.Name}: {round.Failure}")]);
+                [.. _rounds.Where(round => round.Failure is not null && (round != _infoCheck || round.IsWanted))
+                    .Select(static round => $"{round.Name}: {round.Failure}")]);
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
             _led.AllowRests(shards, _archiver.HoldsLease);
+            _led.ShowCopies(shards, _archiver.DescribedMove);
             LogProblems(shards);
             LogLosses();
             PlanSnapshots(shards);

@@ -27,7 +27,8 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
         {
             var cell = shards.Directory[shard];
             var leadership = cell.Leadership;
-            var store = cell.State == ShardState.Leading && leadership.Leader == node.Contact.Self.Id ? shards.StoreOf(shard) : null;
+            bool leads = cell.State == ShardState.Leading && leadership.Leader == node.Contact.Self.Id;
+            var store = leads && !shards.Directory.Map.Is(shard, ShardLife.Gone) ? shards.StoreOf(shard) : null;
             if (store is null)
             {
                 changed |= _led.Remove(shard);
@@ -65,6 +66,15 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
         HashSet<int> allowed = holdsLease && AllowsLevel7() ? [.. archiving] : [];
         for (int shard = ShardId.Meta; shard < shards.Directory.Shards; shard++)
             shards.Directory[shard].ArchivesRests = allowed.Contains(shard);
+    }
+
+    /// <summary>Tells a move how much of its copy is archived (<see cref="Moves.CopyArchive"/>).</summary>
+    /// <param name="describedMove">The newest move in the archive's map.</param>
+    public void ShowCopies(IReadOnlyList<ShardArchiveStatus> statuses, int describedMove)
+    {
+        var map = shards.Directory.Map;
+        foreach (var status in statuses.Where(status => map.Is(status.Shard, ShardLife.Planned)))
+            shards.Directory[status.Shard].ArchivedCopy = map[status.Shard].BornIn <= describedMove ? status.Archived : Lsn.None;
     }
 
     private bool AllowsLevel7() => node.Topology?.Content.Level >= FeatureLevels.PeerRequests;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Cluster.Actors.Archive;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
@@ -60,7 +61,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
         if (meta.LastTopology is { } record)
         {
             var known = TopologyContent.Decode(record.Payload);
-            if (known.Placements.Length != cluster.ShardCount)
+            if (known.FirstShardCount != (cluster.History?.After(0).Count ?? cluster.ShardCount))
             {
                 throw new RestoreFolderException(
                     $"the cluster had {known.Placements.Length} shards, and the archive shows only {cluster.ShardCount}: "
@@ -86,6 +87,15 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                 CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
-        return first with { SharedConfig = _sharedConfig };
+        first = first with { SharedConfig = _sharedConfig };
+        if (cluster.History is null) return first;
+
+        // The map is the restore's own. The meta shard's log may have been cut on the other side of a move.
+        var map = ArchivedMap.MapOf(cluster.History, cluster.ShardCount);
+        return first with
+        {
+            Layout = new ShardLayout(map),
+            Placements = [.. first.Placements.Select((nodes, shard) => map.Runs(shard) ? nodes : [])],
+        };
     }
 }

@@ -64,6 +64,7 @@ public static class ChainBuilder
         return new ShardChains(shard, chains, holes, Forks(shard, ranges, snapshots), Unreached(ranges, reached))
         {
             LazyTimes = new(() => new ShardTimes([.. ranges, .. snapshots], rests)),
+            Phases = [.. ranges.Concat(snapshots).SelectMany(static item => item.Range.Phases).OrderBy(static mark => mark.Lsn)],
         };
     }
 

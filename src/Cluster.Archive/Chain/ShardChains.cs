@@ -1,4 +1,6 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Archive.Chain;
 
@@ -27,6 +29,18 @@ public sealed record ShardChains(
     /// <summary>The oldest first, this one last.</summary>
     internal IEnumerable<ShardChains> Branches => (Abandoned?.Branches ?? []).Append(this);
 
+    /// <summary>The marks that its side objects list, in the order of the log.</summary>
+    internal IReadOnlyList<ArchivedPhase> Phases { get; init; } = [];
+
+    /// <inheritdoc cref="ArchivedShard.LeftIn"/>
+    internal int LeftIn { get; init; }
+
+    /// <summary>The first mark with which a child is known to have all its keys.</summary>
+    internal ArchivedPhase? Filled => FirstPhase(static mark => mark.IsFilled);
+
+    /// <summary>A restored log may also have the seal of a move that the restore has undone.</summary>
+    internal ArchivedPhase? Seal => FirstPhase(mark => mark.Phase == MovePhase.Sealed && (mark.Move == LeftIn || mark.Move == 0));
+
     /// <summary>When the records were written. Computed on first use.</summary>
     public ShardTimes Times => LazyTimes.Value;
 
@@ -50,4 +64,9 @@ public sealed record ShardChains(
 
     /// <summary>The branch that was current at that moment. A later one lacks the writes that the shard has lost.</summary>
     internal ShardChains At(long time) => time < Begun ? Abandoned!.At(time) : this;
+
+    /// <summary>No key changed between that record and this moment, µs. None ever does after a seal.</summary>
+    internal long CompleteThrough(Lsn last) => Seal?.Lsn <= last && last == Newest?.End ? long.MaxValue : Times.CompleteThrough(last);
+
+    private ArchivedPhase? FirstPhase(Func<ArchivedPhase, bool> test) => Phases.Where(test).Cast<ArchivedPhase?>().FirstOrDefault();
 }

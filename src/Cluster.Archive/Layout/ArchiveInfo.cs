@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cluster.Storage.Archive.Moves;
 
 namespace Cluster.Storage.Archive.Layout;
 
@@ -13,13 +14,16 @@ public sealed record ArchiveInfo
 {
     private const string Format = "cluster-archive-info";
 
+    /// <summary>Adds <see cref="History"/>. A reader that skipped it would restore parents and children together.</summary>
+    private const int MovedVersion = 2;
+
     public required long Sequence { get; init; }
 
     public required Guid ClusterId { get; init; }
 
     public required long Generation { get; init; }
 
-    /// <summary>Excludes the meta shard.</summary>
+    /// <summary>Excludes the meta shard. After a move it counts every number that a shard has had.</summary>
     public required int ShardCount { get; init; }
 
     public required long CreatedAt { get; init; }
@@ -28,9 +32,12 @@ public sealed record ArchiveInfo
 
     public required IReadOnlyDictionary<string, string> Settings { get; init; }
 
+    /// <summary>Null until the cluster's first move.</summary>
+    internal MoveHistory? History { get; init; }
+
     public string Name => ArchiveNames.Info(Sequence);
 
-    public byte[] Encode() => SealedJson.Seal(Format, writer =>
+    public byte[] Encode() => SealedJson.Seal(Format, History is null ? SealedJson.Version : MovedVersion, writer =>
     {
         writer.WriteNumber("sequence", Sequence);
         writer.WriteString("cluster", ClusterId);
@@ -52,9 +59,10 @@ public sealed record ArchiveInfo
         foreach (var (key, value) in Settings.OrderBy(static pair => pair.Key, StringComparer.Ordinal))
             writer.WriteString(key, value);
         writer.WriteEndObject();
+        History?.Write(writer, "map");
     });
 
-    public static ArchiveInfo Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, name, root =>
+    public static ArchiveInfo Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, MovedVersion, name, root =>
     {
         var slots = new List<ArchivedHashSlots>();
         foreach (var entry in root.GetProperty("hashSlots").EnumerateArray())
@@ -74,7 +82,10 @@ public sealed record ArchiveInfo
             CreatedAt = root.GetProperty("createdAt").GetInt64(),
             HashSlots = slots,
             Settings = settings,
+            History = root.GetProperty("version").GetInt32() == MovedVersion ? MoveHistory.Read(root.GetProperty("map")) : null,
         };
+        if (info.History is { } history && history.Shards.Count != info.ShardCount)
+            throw new FormatException("the map must have every shard");
         return info.Name == name && info.ShardCount > 0 ? info : throw new ArchiveException(name,
             $"it was written as {info.Name} and then copied or renamed");
     });

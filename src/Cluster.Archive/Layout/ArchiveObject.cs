@@ -1,3 +1,5 @@
+using Cluster.Storage.Archive.Moves;
+
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>How content is stored, as also shown by the name's suffixes. Compression precedes encryption.</summary>
@@ -128,6 +130,9 @@ public sealed record ArchiveRange
 
     /// <summary>The offsets set by its clock records, in LSN order. A snapshot lists the offset at its end, unless that is 0.</summary>
     public IReadOnlyList<ExpiryOffsetChange> ExpiryOffsets { get; init; } = [];
+
+    /// <summary>Its first mark of a move, and each that changes the phase. A snapshot lists its last, once it has its keys.</summary>
+    internal IReadOnlyList<ArchivedPhase> Phases { get; init; } = [];
 
     /// <summary>The range's offset in the decoded content.</summary>
     public long Offset { get; init; }

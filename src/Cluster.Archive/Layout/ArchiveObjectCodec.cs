@@ -1,5 +1,7 @@
 using System.Text.Json;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Archive.Layout;
 
@@ -85,6 +87,7 @@ public static class ArchiveObjectCodec
         writer.WriteNumber("firstTime", range.FirstTime);
         writer.WriteNumber("lastTime", range.LastTime);
         WriteTimes(writer, range);
+        WritePhases(writer, range);
         writer.WriteNumber("offset", range.Offset);
         writer.WriteNumber("bytes", range.Bytes);
         if (range.Branch > 0)
@@ -146,6 +149,28 @@ public static class ArchiveObjectCodec
         writer.WriteEndArray();
     }
 
+    private static void WritePhases(Utf8JsonWriter writer, ArchiveRange range)
+    {
+        if (range.Phases.Count == 0)
+            return;
+        writer.WriteStartArray("phases");
+        foreach (var mark in range.Phases)
+        {
+            writer.WriteStartObject();
+            writer.WriteNumber("lsn", mark.Lsn.Value);
+            writer.WriteNumber("time", mark.Time);
+            writer.WriteNumber("phase", (int)mark.Phase);
+            writer.WriteNumber("move", mark.Move);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
+    }
+
+    private static ArchivedPhase ReadPhase(JsonElement mark) => new(
+        new Lsn(mark.GetProperty("lsn").GetInt64()), mark.GetProperty("time").GetInt64(), (MovePhase)mark.GetProperty("phase").GetByte(),
+        mark.GetProperty("move").GetInt32());
+
     private static TimeJump ReadJump(JsonElement jump) =>
         new(new Lsn(jump.GetProperty("lsn").GetInt64()), jump.GetProperty("before").GetInt64(), jump.GetProperty("after").GetInt64());
 
@@ -161,6 +186,7 @@ public static class ArchiveObjectCodec
         ExpiryOffsets = element.TryGetProperty("expiryOffsets", out var offsets)
             ? ReadAll(offsets, static pair => new ExpiryOffsetChange(new Lsn(pair[0].GetInt64()), pair[1].GetInt64()))
             : [],
+        Phases = element.TryGetProperty("phases", out var phases) ? ReadAll(phases, ReadPhase) : [],
         Offset = element.GetProperty("offset").GetInt64(),
         Bytes = element.GetProperty("bytes").GetInt64(),
         Branch = element.TryGetProperty("branch", out var branch) ? branch.GetUInt16() : 0,
@@ -226,6 +252,8 @@ public static class ArchiveObjectCodec
         var jumps = range.Jumps ?? [];
         if ((range.FirstTime > range.LastTime && jumps.Count == 0) || jumps.Any(jump => jump.Lsn <= range.First || jump.Lsn > range.Last))
             return "its times are out of order";
+        if (range.Phases.Any(mark => mark.Lsn < range.First || mark.Lsn > range.Last || mark.Phase > MovePhase.Open))
+            return "a phase is unknown or outside its records";
         var before = range.TermBefore;
         var at = kind == ArchiveObjectKind.Snapshot ? Lsn.None : range.First - 1;
         foreach (var start in range.Terms)

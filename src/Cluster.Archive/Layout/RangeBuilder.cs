@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Log;
 using Cluster.Storage.Time;
 
@@ -22,6 +23,7 @@ internal sealed class RangeBuilder(SegmentHeader header)
     private readonly List<TermStart> _terms = [];
     private readonly List<TimeJump> _jumps = [];
     private readonly List<ExpiryOffsetChange> _expiryOffsets = [];
+    private readonly List<ArchivedPhase> _phases = [];
     private long _firstTime;
     private long _lastTime;
 
@@ -33,6 +35,8 @@ internal sealed class RangeBuilder(SegmentHeader header)
             _jumps.Add(new TimeJump(record.Lsn, _lastTime, record.Timestamp));
         if (record.Kind == RecordKind.Clock && ClockRecord.IsValid(record.Payload))
             _expiryOffsets.Add(new ExpiryOffsetChange(record.Lsn, ClockRecord.Read(record.Payload).ExpiryOffset));
+        if (ArchivedPhase.Of(record) is { } mark && (_phases is not [.., var last] || last.Phase != mark.Phase || last.Move != mark.Move))
+            _phases.Add(mark);
         if (_terms.Count == 0 || record.Term != _terms[^1].Term)
             _terms.Add(new TermStart(record.Term, record.Lsn));
         _lastTime = record.Timestamp;
@@ -50,6 +54,7 @@ internal sealed class RangeBuilder(SegmentHeader header)
         LastTime = _lastTime,
         Jumps = _jumps,
         ExpiryOffsets = _expiryOffsets,
+        Phases = _phases,
         Offset = offset,
         Bytes = bytes,
     };

@@ -60,7 +60,7 @@ public static class RangeScan
         found.Shard == said.Shard && found.First == said.First && found.Last == said.Last && found.TermBefore == said.TermBefore
         && found.FirstTime == said.FirstTime && found.LastTime == said.LastTime
         && (said.Jumps is null || (said.Jumps.SequenceEqual(found.Jumps ?? []) && said.ExpiryOffsets.SequenceEqual(found.ExpiryOffsets)))
-        && found.Marks.SequenceEqual(said.Marks) && found.Terms.SequenceEqual(said.Terms);
+        && found.Marks.SequenceEqual(said.Marks) && found.Terms.SequenceEqual(said.Terms) && found.Phases.SequenceEqual(said.Phases);
 
     private sealed class Progress(SegmentHeader header, Lsn last, IEnumerable<Lsn> also, ArchivedRecordVisitor? visitor)
     {

@@ -20,14 +20,16 @@ internal static class SealedJson
 
     private static readonly JsonReaderOptions Strict = new() { MaxDepth = 8 };
 
-    public static byte[] Seal(string format, Action<Utf8JsonWriter> fields)
+    public static byte[] Seal(string format, Action<Utf8JsonWriter> fields) => Seal(format, Version, fields);
+
+    public static byte[] Seal(string format, int version, Action<Utf8JsonWriter> fields)
     {
         var text = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(text))
         {
             writer.WriteStartObject();
             writer.WriteString("format", format);
-            writer.WriteNumber("version", Version);
+            writer.WriteNumber("version", version);
             fields(writer);
             writer.WriteEndObject();
         }
@@ -39,7 +41,10 @@ internal static class SealedJson
     /// <summary>
     /// Verifies and parses a document. A field that <paramref name="read"/> finds missing or invalid also counts as damage.
     /// </summary>
-    public static T Open<T>(ReadOnlySpan<byte> bytes, string format, string name, Func<JsonElement, T> read)
+    public static T Open<T>(ReadOnlySpan<byte> bytes, string format, string name, Func<JsonElement, T> read) =>
+        Open(bytes, format, Version, name, read);
+
+    public static T Open<T>(ReadOnlySpan<byte> bytes, string format, int versionMax, string name, Func<JsonElement, T> read)
     {
         if (bytes.Length <= SealBytes || bytes[^1] != '\n' || bytes[^(SealBytes + 1)] != '\n')
             throw new ArchiveException(name, "the document is truncated or malformed");
@@ -54,7 +59,7 @@ internal static class SealedJson
             var root = document.RootElement;
             if (root.GetProperty("format").GetString() != format)
                 throw new ArchiveException(name, $"its format is not {format}");
-            if (root.GetProperty("version").GetInt32() != Version)
+            if (root.GetProperty("version").GetInt32() is var version && (version < Version || version > versionMax))
                 throw new ArchiveException(name, "this program does not support its format version");
             return read(root);
         }

@@ -42,6 +42,13 @@ public static class ArchiveRestore
                 }).ConfigureAwait(false);
         }
 
+        // The shards that --only-shard leaves empty must serve too, and a child does so only with a mark.
+        foreach (var empty in mark.Cluster.Serving.Where(shard => mark.Cluster.IsChild(shard) && !mark.Shards.ContainsKey(shard)))
+        {
+            using var feed = folder.Feed(empty, options.Identities, isLasting: false);
+            await Task.Run(() => folder.Settle(feed, cancellation), cancellation).ConfigureAwait(false);
+        }
+
         folder.Finish();
         var shards = mark.Shards.Select(item => new RestoredShard(item.Key, item.Value) { Moment = mark.MomentOf(item.Key) });
         return new RestoreReport(mark.Cluster, [.. shards], planning.Damage, progress.Done) { Lacking = mark.Lacking };
@@ -71,15 +78,19 @@ public static class ArchiveRestore
     }
 
     /// <summary>Creates the identity of the cluster that a restore or standby will become.</summary>
-    internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options)
+    /// <param name="move">The last move whose children it has.</param>
+    internal static RestoredCluster NewCluster(ArchiveCatalog catalog, RestoreOptions options, int move)
     {
         var count = catalog.ShardCount;
-        if (catalog.Info is { HashSlots.Count: > 0 } info && options.HashSlots?.Invoke(count) is { } own
+        if (catalog.Info is { HashSlots.Count: > 0, History: null } info && options.HashSlots?.Invoke(count) is { } own
             && !own.SequenceEqual(info.HashSlots))
             throw new RestoreFolderException(
                 $"{info.Name} maps hash slots to its {count} shards differently from this version: "
                 + "restore with the version that wrote the archive");
-        return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>());
+        return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>())
+        {
+            History = catalog.History?.SettledAfter(move),
+        };
     }
 
     private static async Task<RestoreMark> BeginAsync(
@@ -103,7 +114,7 @@ public static class ArchiveRestore
             KeepExpired = options.KeepExpired,
             Moment = request.Time ?? plan.Shards.Max(static shard => shard.CompleteTime),
             Phase = RestorePhase.Filling,
-            Cluster = NewCluster(planning.Catalog, options),
+            Cluster = NewCluster(planning.Catalog, options, plan.Move),
             Shards = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Through!.Value),
             Branches = plan.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.Start.Branch),
             Moments = plan.Shards.ToDictionary(static shard => shard.Shard, plan.MomentOf),

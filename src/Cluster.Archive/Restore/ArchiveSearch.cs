@@ -77,6 +77,11 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             return [new(shard, Lsn.First, end)];
         var times = chains.Times;
         var after = From <= 0 ? Lsn.None : times.CertainlyBy(From - 1).After;
+
+        // A child's records up to its Ready mark are the copy, and no changes.
+        var isChild = catalog.History is { } history && history.Has(shard) && history[shard].BornIn > 0;
+        var copied = isChild ? chains.Filled?.Lsn ?? chains.Newest!.End : Lsn.None;
+        after = Lsn.Max(after, copied);
         var through = Through > times.CompleteThrough(end) ? end : times.PossiblyBy(Through).Through;
         var offsets = catalog.Objects.SelectMany(static value => value.Ranges)
             .Where(range => range.Shard == shard && range.Branch == chains.Branch)
@@ -112,7 +117,7 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             var (earliest, latest) = times.Of(change.Lsn, change.Time);
             var timeToLive = change.ExpiresAt - change.Time - offsets.FindLast(offset => offset.Lsn <= change.Lsn).Offset;
             var expiresAt = change.ExpiresAt == 0 ? 0 : latest + timeToLive;
-            if (latest >= From && earliest <= Through)
+            if (change.Lsn > copied && latest >= From && earliest <= Through)
                 found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt });
         }
     }

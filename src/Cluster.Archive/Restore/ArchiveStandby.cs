@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Restore;
@@ -16,6 +17,8 @@ public sealed record StandbyRound(long Records, long Through, IReadOnlyList<stri
 /// <summary>
 /// A warm standby: a data folder that applies new archive objects round by round. Its shards stay open and are garbage-collected, as on a
 /// node. It lags the archive by up to one round. <see cref="OpenAsCluster"/> promotes it without needing the archive. One call at a time.
+/// Invariant: the mark names shards that together have every key. It passes from a move's parents to its children once all of those are
+/// ready and durable, and never back. Only then are the parents deleted.
 /// </summary>
 public sealed class ArchiveStandby : IDisposable
 {
@@ -25,6 +28,7 @@ public sealed class ArchiveStandby : IDisposable
     private readonly RestoreFolder _folder;
     private readonly Dictionary<int, ShardFeed> _feeds = [];
     private ArchiveCatalog? _catalog;
+    private MoveHistory? _history;
 
     private ArchiveStandby(RestoreOptions options, RestoreFolder folder) => (_options, _folder) = (options, folder);
 
@@ -53,19 +57,10 @@ public sealed class ArchiveStandby : IDisposable
     {
         _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation)
             .ConfigureAwait(false);
-        if (_folder.Mark is null)
-        {
-            // The mark fixes the shard count, and a new archive may not have all shards yet.
-            if (_catalog.Info is null)
-                return new StandbyRound(0, 0, [RestoreShortfall.UnknownShards]);
-            _folder.Write(new RestoreMark
-            {
-                Root = _options.Root, Request = Request, KeepExpired = false, Moment = 0, Phase = RestorePhase.Following,
-                    Cluster = ArchiveRestore.NewCluster(_catalog, _options), Shards = new Dictionary<int, Lsn>(),
-                Branches = _catalog.Ends().ToDictionary(static end => end.Key, static end => end.Value.Branch),
-            });
-        }
 
+        // A new archive may not have all shards yet.
+        if (_folder.Mark is null && _catalog.Info is null)
+            return new StandbyRound(0, 0, [RestoreShortfall.UnknownShards]);
         var planning = new RestorePlanSession(_options.Store, _catalog, _options.Identities, _options.Retries);
         var problems = new List<string>();
         var ends = _catalog.KnownEnds();
@@ -74,13 +69,22 @@ public sealed class ArchiveStandby : IDisposable
         var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
         problems.AddRange(latest.Lacking.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable).Select(Sentence));
         problems.AddRange(latest.Problems.Where(static item => item.Kind == RestoreObstacle.Forked).Select(static item => item.Text));
+        if (planning.Catalog.UnknownMove is { } unknown)
+            return new StandbyRound(0, 0, [.. problems, Sentence(unknown)]);
+        var move = LearnShards(planning.Catalog, latest.Move);
+        problems.AddRange(planning.LackingAfter(move, ends).Select(Sentence));
+        var wanted = _folder.Mark!.Cluster with { History = _history?.SettledAfter(move) };
+        List<int> serving = [-1, .. wanted.Serving];
+
+        // The copy of the next move is fetched as it is made, so that the standby does not fall behind at its end.
+        List<int> filling = [.. _history?.Moves.Where(later => later > move).Take(1).SelectMany(_history.ChildrenOf) ?? []];
         var (records, through) = (0L, long.MaxValue);
         _options.Environment.Files.DeleteFolder(_folder.Scratch);
         _options.Environment.Files.CreateFolder(_folder.Scratch);
         var copies = new LocalCopies(_options.Store, _options.Root, _folder.Scratch, _options.Retries, _options.CopiesBytesMax);
         await using (copies.ConfigureAwait(false))
         {
-            foreach (var shard in Enumerable.Range(-1, _folder.Mark!.Cluster.ShardCount + 1))
+            foreach (var shard in serving.Concat(filling))
             {
                 if (!_feeds.TryGetValue(shard, out var feed))
                     _feeds[shard] = feed = _folder.Feed(shard, _options.Identities, isLasting: true);
@@ -88,6 +92,8 @@ public sealed class ArchiveStandby : IDisposable
                 var before = feed.Last;
                 var end = await FollowAsync(feed, copies, planning, cancellation).ConfigureAwait(false);
                 records += Math.Max(0, feed.Last.Value - before.Value);
+                if (filling.Contains(shard))
+                    continue;
                 through = Math.Min(through, end);
                 if (feed.Last.IsNone)
                     problems.Add($"nothing of {ArchiveNames.Shard(shard)} can be restored yet");
@@ -96,7 +102,10 @@ public sealed class ArchiveStandby : IDisposable
             }
         }
 
-        RecordProgress();
+        if (RecordProgress(wanted, serving))
+            DiscardOthers(_folder, _feeds, [.. serving, .. filling]);
+        else
+            through = 0;
         return new StandbyRound(records, through, [.. problems, .. planning.Damage.Select(Sentence)]) { IsComplete = problems.Count == 0 };
 
         static string Sentence(ArchiveFinding finding) => $"{finding.Name}: {finding.Text}";
@@ -157,6 +166,7 @@ public sealed class ArchiveStandby : IDisposable
                 });
             }
 
+            DiscardOthers(folder, feeds, [.. feeds.Keys]);
             foreach (var feed in feeds.Values)
                 folder.Settle(feed, cancellation);
             folder.Finish();
@@ -169,16 +179,58 @@ public sealed class ArchiveStandby : IDisposable
         }
     }
 
+    private static void DiscardOthers(RestoreFolder folder, Dictionary<int, ShardFeed> feeds, List<int> kept)
+    {
+        foreach (var shard in Enumerable.Range(0, folder.Mark!.Cluster.ShardCount).Except(kept))
+        {
+            using var feed = feeds.Remove(shard, out var open) ? open : folder.Feed(shard, [], isLasting: false);
+            feed.Discard();
+        }
+    }
+
+    /// <summary>Stores every shard number in the mark before a folder gets it. Returns the last move whose children are to serve.</summary>
+    private int LearnShards(ArchiveCatalog catalog, int move)
+    {
+        var branches = catalog.Ends().ToDictionary(static end => end.Key, static end => end.Value.Branch);
+        if (_folder.Mark is null)
+        {
+            _folder.Write(new RestoreMark
+            {
+                Root = _options.Root, Request = Request, KeepExpired = false, Moment = 0, Phase = RestorePhase.Following,
+                Cluster = ArchiveRestore.NewCluster(catalog, _options, move), Shards = new Dictionary<int, Lsn>(), Branches = branches,
+            });
+        }
+
+        var mark = _folder.Mark!;
+        var made = mark.Cluster.History?.Finished ?? 0;
+
+        // An archive that has lost its newest map takes nothing back.
+        _history = catalog.History is { } history && history.Shards.Count >= mark.Cluster.ShardCount ? history : mark.Cluster.History;
+        if (_history?.Shards.Count > mark.Cluster.ShardCount)
+        {
+            _folder.Write(mark with
+            {
+                Cluster = mark.Cluster with { ShardCount = _history.Shards.Count, History = _history.SettledAfter(made) },
+                Branches = branches.ToDictionary(
+                    static end => end.Key, end => end.Key < mark.Cluster.ShardCount ? mark.Branches.GetValueOrDefault(end.Key) : end.Value),
+            });
+        }
+
+        return Math.Max(made, move);
+    }
+
     /// <summary>Makes a round's progress durable and stores it in the mark, against which the standby is checked when it opens.</summary>
-    private void RecordProgress()
+    /// <returns>False if a shard has not arrived yet.</returns>
+    private bool RecordProgress(RestoredCluster cluster, List<int> shards)
     {
         foreach (var feed in _feeds.Values)
             feed.Flush();
         var mark = _folder.Mark!;
-        if (_feeds.Values.Any(static feed => feed.Last.IsNone))
-            return;
-        if (_feeds.Any(item => item.Value.Last != mark.Shards.GetValueOrDefault(item.Key)))
-            _folder.Write(mark with { Shards = _feeds.ToDictionary(static item => item.Key, static item => item.Value.Last) });
+        if (shards.Exists(shard => _feeds[shard].Last.IsNone || (cluster.IsChild(shard) && !_feeds[shard].IsFilled)))
+            return false;
+        if (shards.Exists(shard => _feeds[shard].Last != mark.Shards.GetValueOrDefault(shard)))
+            _folder.Write(mark with { Cluster = cluster, Shards = shards.ToDictionary(static one => one, one => _feeds[one].Last) });
+        return true;
     }
 
     /// <summary>Returns the moment up to which the shard is complete, µs.</summary>

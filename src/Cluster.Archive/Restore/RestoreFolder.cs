@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Keys;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Archive.Restore;
@@ -95,6 +98,7 @@ internal sealed class RestoreFolder : IDisposable
 
         // This machine's clock may be wrong, so it stays out of the log.
         var now = open.Store.Log.LastTimestamp;
+        Reopen(open, feed.Shard, term, now);
         if (Mark!.KeepExpired)
             new ExpiryRemover(open, term, now, _options).Run(Mark.MomentOf(feed.Shard) + open.Store.ExpiryOffset, cancellation);
         var incarnation = _options.Identity.Settle(Mark.Cluster, open.Store, term, now);
@@ -118,6 +122,20 @@ internal sealed class RestoreFolder : IDisposable
     }
 
     public void Dispose() => _lock.Dispose();
+
+    /// <summary>Ends the shard's part in a move, so that it serves.</summary>
+    private void Reopen(RestoringShard open, int shard, Term term, long timestamp)
+    {
+        var (mark, isChild) = (StoredMark.Of(open.Store), Mark!.Cluster.IsChild(shard));
+        if (mark.Phase == MovePhase.Filling || (mark.Phase == MovePhase.None && isChild && Mark.Shards.ContainsKey(shard)))
+            throw new RestoreFolderException(
+                $"{ArchiveNames.Shard(shard)} has only a part of its keys, from a move: restore another moment");
+        if (StoredMark.Opened(mark, isChild, Mark.Cluster.History?.Newest ?? 0) is not { } opened)
+            return;
+        while (open.Store.AppendPut(term, timestamp, session: default, MoveMark.Key, opened.ToValue()) is { Appended: false } refused)
+            open.Wait(refused.Refusal);
+        open.Commit();
+    }
 }
 
 /// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>

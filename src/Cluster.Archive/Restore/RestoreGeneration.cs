@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
@@ -68,7 +69,7 @@ public static class RestoreGeneration
     /// <summary>Uses the earliest possible upload time, or the store's clock. Either can only cause the restore to be rejected.</summary>
     private static bool MayHaveBegun(ArchiveCatalog catalog, long time)
     {
-        var times = catalog.Shards.ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);
+        var times = TimesOf(catalog);
         return catalog.Objects.Any(value => value.Kind != ArchiveObjectKind.Gap && catalog.IsUsable(value)
             && (catalog.StoredAt(value) + StoreSkewMicros <= time || value.Ranges.All(range => MayPrecede(value, range))));
 
@@ -79,14 +80,19 @@ public static class RestoreGeneration
         }
     }
 
+    private static Dictionary<int, ShardTimes> TimesOf(ArchiveCatalog catalog) => catalog.Objects
+        .SelectMany(static value => value.Ranges, static (_, range) => range.Shard).Distinct()
+        .ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);
+
+    /// <summary>Only the meta shard outlives every move.</summary>
     private static long LastOffset(ArchiveCatalog catalog) => catalog.Objects
-        .SelectMany(static value => value.Ranges).Where(static range => range.Shard == 0)
+        .SelectMany(static value => value.Ranges).Where(range => range.Shard == (catalog.History is null ? 0 : -1))
         .SelectMany(static range => range.ExpiryOffsets).DefaultIfEmpty().MaxBy(static change => change.Lsn).Offset;
 
     /// <summary>The date of an upload is corrected by the error of the clock that stamped its last record.</summary>
     private static bool HadBegun(ArchiveCatalog catalog, long time)
     {
-        var times = catalog.Shards.ToDictionary(static shard => shard, shard => catalog.Chains(shard).Times);
+        var times = TimesOf(catalog);
         if (!times.Values.Any(static shard => shard.Uncertain().Any()))
             return catalog.Info?.CreatedAt <= time || catalog.Objects.Any(value => value.CreatedAt <= time);
         return catalog.Objects.Any(value => value.Kind != ArchiveObjectKind.Gap && catalog.IsUsable(value) && value.Ranges.All(range =>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
@@ -28,6 +29,9 @@ public sealed record RestoreMark
     /// <summary>"CLUSTRS1".</summary>
     private const ulong Magic = 0x31535254_53554C43;
     private const ushort Version = 1;
+
+    /// <summary>Adds the map of a cluster that has moved keys.</summary>
+    private const ushort MovedVersion = 2;
 
     public required ArchiveRoot Root { get; init; }
 
@@ -64,7 +68,7 @@ public sealed record RestoreMark
     public static RestoreMark? Read(IFileLayer files, string folder)
     {
         var path = Path.Combine(folder, FileName);
-        if (StateFile.Read(files, path, Magic, Version, out _) is not { } content)
+        if (StateFile.Read(files, path, Magic, MovedVersion, out _) is not { } content)
             return null;
         try
         {
@@ -90,7 +94,8 @@ public sealed record RestoreMark
     }
 
     public void Write(IFileLayer files, string folder, Log.ICrashPoints? crashPoints = null) =>
-        StateFile.Write(files, Path.Combine(folder, FileName), Magic, Version, Encode(), crashPoints);
+        StateFile.Write(
+            files, Path.Combine(folder, FileName), Magic, Cluster.History is null ? Version : MovedVersion, Encode(), crashPoints);
 
     /// <summary>Marks the folder as complete.</summary>
     public static void Remove(IFileLayer files, string folder)
@@ -121,6 +126,7 @@ public sealed record RestoreMark
             writer.WriteString("newCluster", Cluster.Cluster);
             writer.WriteString("newNode", Cluster.Node);
             writer.WriteNumber("shardCount", Cluster.ShardCount);
+            Cluster.History?.Write(writer, "map");
             writer.WriteStartObject("settings");
             foreach (var (key, value) in Cluster.Settings)
                 writer.WriteString(key, value);
@@ -166,7 +172,10 @@ public sealed record RestoreMark
             root.GetProperty("newNode").GetGuid(),
             root.GetProperty("shardCount").GetInt32(),
             root.GetProperty("settings").EnumerateObject()
-                .ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal)),
+                .ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal))
+        {
+            History = root.TryGetProperty("map", out var map) ? MoveHistory.Read(map) : null,
+        },
         Shards = root.GetProperty("shards").EnumerateArray()
             .ToDictionary(static item => item[0].GetInt32(), static item => new Lsn(item[1].GetInt64())),
         Moments = root.GetProperty("shards").EnumerateArray().Where(static item => item.GetArrayLength() > 2)

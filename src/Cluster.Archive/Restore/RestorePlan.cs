@@ -96,6 +96,9 @@ public sealed record RestorePlan(
     /// <summary>The parts of <see cref="Possible"/> that lie in no hole, ascending.</summary>
     public IReadOnlyList<RestoreRange> Windows { get; init; } = [];
 
+    /// <summary>The last move whose children it restores, or 0.</summary>
+    internal int Move { get; init; }
+
     /// <summary>The restored moment on the clock that stamped the shard's last record, µs. Busy shards date an idle one.</summary>
     public long MomentOf(ShardRestorePlan shard)
     {

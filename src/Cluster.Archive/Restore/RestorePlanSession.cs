@@ -1,6 +1,7 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
@@ -86,6 +87,7 @@ public sealed class RestorePlanSession(
             List<ArchiveFinding> lacking;
             lock (_gate)
                 lacking = RestoreShortfall.Find(plan, ends, _catalog.Findings);
+            lacking.AddRange(LackingAfter(plan.Move, ends));
             if (lacking.Count == 0 || listing == ListingsMax)
                 return plan with { Lacking = [.. plan.Lacking, .. lacking] };
             await RefreshAsync(cancellation).ConfigureAwait(false);
@@ -95,6 +97,10 @@ public sealed class RestorePlanSession(
     /// <summary>Whether stamps around that moment are wrong although no side object shows it (<see cref="FrozenStamps"/>).</summary>
     public async Task<bool> HasFrozenStampsAsync(long time, CancellationToken cancellation) =>
         FrozenStamps.At(await MetaStampsAsync(cancellation).ConfigureAwait(false), time) is not null;
+
+    /// <inheritdoc cref="MovePlanner.LackingAfter"/>
+    internal IEnumerable<ArchiveFinding> LackingAfter(int move, IReadOnlyDictionary<int, Lsn> ends) =>
+        _catalog.History is { } history ? new MovePlanner(history, Shards()).LackingAfter(move, ends) : [];
 
     internal async Task<List<(long Stamp, bool IsTime)>> MetaStampsAsync(CancellationToken cancellation)
     {
@@ -129,15 +135,19 @@ public sealed class RestorePlanSession(
     {
         while (true)
         {
-            var shards = Shards();
+            var (shards, history) = (Shards(), _catalog.History);
+            if (_catalog.UnknownMove is { } move)
+                return new RestorePlan([], [new(RestoreObstacle.NoStart, -1, $"{move.Name}: {move.Text}.")], [], null);
+            Func<RestoreTarget, RestorePlan> planner =
+                history is null ? target => RestorePlanner.Plan(shards, target) : new MovePlanner(history, shards).Plan;
             try
             {
                 var target = await TargetAsync(request, shards, cancellation).ConfigureAwait(false);
                 target = target with { IfUncertain = request.IfUncertain, IsAhead = IsAhead };
-                var plan = RestorePlanner.Plan(shards, target);
+                var plan = planner(target);
                 if (exact && plan.IsPossible && request.Time is { } time
                     && await _resolver.FrozenAsync(shards[0].At(time), time, cancellation).ConfigureAwait(false) is { } stamps)
-                    plan = RestorePlanner.Plan(shards, target with { Stamps = stamps });
+                    plan = planner(target with { Stamps = stamps });
 
                 // Otherwise the leases name the shards, and the restored meta shard confirms their number.
                 var unknown = new ArchiveFinding(ArchiveFindingKind.Unconfirmed, _catalog.Root.Path, RestoreShortfall.UnknownShards);

@@ -15,21 +15,21 @@ namespace Cluster.Storage.Archive.Restore;
 /// </summary>
 public static class RestorePlanner
 {
-    public static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target)
+    public static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target) => Plan(shards, target, periods: null);
+
+    /// <param name="periods">Of the whole archive, if other shards have the keys at other times.</param>
+    internal static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target, RestorePeriods? periods)
     {
-        if (target.Time is { } moment)
-            shards = [.. shards.Select(shard => target.Records.ContainsKey(shard.Shard) ? shard : shard.At(moment))];
+        shards = [.. shards.Select(target.BranchOf)];
         var plans = new List<ShardRestorePlan>();
         var problems = new List<RestoreProblem>();
         var holes = new List<ArchiveHole>();
-        var possible = Possible(shards);
+        var (possible, windows) = periods ?? RestorePeriods.Of(shards);
         foreach (var shard in shards)
         {
             holes.AddRange(shard.Holes);
-            if (target.Records.TryGetValue(shard.Shard, out var lsn))
-                Take(PlanRecord(shard, lsn));
-            else if (!target.OnlyRecords)
-                Take(target.Time is { } time ? PlanTime(shard, target, time, possible) : PlanLatest(shard));
+            if (!target.OnlyRecords || target.Records.ContainsKey(shard.Shard))
+                Take(PlanShard(shard, target, possible));
         }
 
         foreach (var (shard, _) in target.Records)
@@ -38,7 +38,7 @@ public static class RestorePlanner
                 problems.Add(new(RestoreObstacle.NoStart, shard, $"{ArchiveNames.Shard(shard)} is not in the archive."));
         }
 
-        return new RestorePlan(plans, problems, holes, possible) { Windows = RestoreWindows.Of(shards) };
+        return new RestorePlan(plans, problems, holes, possible) { Windows = windows };
 
         void Take((ShardRestorePlan? Plan, RestoreProblem? Problem) result)
         {
@@ -69,7 +69,7 @@ public static class RestorePlanner
                 born = Math.Min(born, first);
             else
                 from = Math.Max(from, first);
-            through = Math.Min(through, shard.Times.CompleteThrough(shard.Newest!.End));
+            through = Math.Min(through, shard.CompleteThrough(shard.Newest!.End));
         }
 
         return new RestoreRange(from == long.MinValue ? born : from, through);
@@ -79,6 +79,13 @@ public static class RestorePlanner
     public static string Moment(long microseconds) =>
         DateTime.UnixEpoch.AddTicks(microseconds * TimeSpan.TicksPerMicrosecond)
             .ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns a plan or a problem. It does not look for forks.</summary>
+    internal static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanShard(
+        ShardChains shard, RestoreTarget target, RestoreRange? possible) =>
+        target.Records.TryGetValue(shard.Shard, out var lsn) ? PlanRecord(shard, lsn)
+        : target.Time is { } time ? PlanTime(shard, target, time, possible)
+        : PlanLatest(shard);
 
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanLatest(ShardChains shard) => shard.Newest is { } newest
         ? (new ShardRestorePlan(shard.Shard, newest, newest.Steps, newest.End, null) { Idle = shard.Times.IdleAfter(newest.End) }, null)
@@ -107,9 +114,9 @@ public static class RestorePlanner
     private static (ShardRestorePlan? Plan, RestoreProblem? Problem) PlanTime(
         ShardChains shard, RestoreTarget target, long time, RestoreRange? possible)
     {
-        if (shard.Newest is not { } newest)
-            return (null, NoStart(shard));
         var (times, name) = (shard.Times, ArchiveNames.Shard(shard.Shard));
+        if (shard.Newest is not { } newest)
+            return time < possible?.From ? OutOfRange(RestoreObstacle.TooEarly, "before") : (null, NoStart(shard));
         var (lower, upper) = (times.CertainlyBy(time), times.PossiblyBy(target.TimeMax ?? time));
 
         if (target.Stamps is var (low, high) && lower == upper && lower == times.StampedBy(time))
@@ -123,7 +130,7 @@ public static class RestorePlanner
             lower = upper = stamped;
         else if ((target.TimeMax ?? time) < possible?.From)
             return OutOfRange(RestoreObstacle.TooEarly, "before");
-        else if (time > times.CompleteThrough(newest.End))
+        else if (time > shard.CompleteThrough(newest.End))
             return OutOfRange(RestoreObstacle.TooLate, "after");
 
         // Stamps can lead to before the cluster's first record.

@@ -1,12 +1,13 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>The states that an archive can restore, according to its metadata alone.</summary>
-/// <param name="ShardCount">The number of data shards; null if no object records it.</param>
+/// <param name="ShardCount">The number of data shards that serve; null if no object records it.</param>
 /// <param name="Possible">The period to which all shards can be restored. The shards list any holes inside it.</param>
 /// <param name="Shards">Sorted by number, the meta shard first.</param>
 /// <param name="Snapshots">Sorted by time.</param>
@@ -16,7 +17,12 @@ public sealed record RestorePoints(
     long StoredBytes)
 {
     /// <summary>The parts of <see cref="Possible"/> that lie in no hole, ascending.</summary>
-    public IReadOnlyList<RestoreRange> Windows => RestoreWindows.Of(Shards);
+    public IReadOnlyList<RestoreRange> Windows => Periods?.Windows ?? RestoreWindows.Of(Shards);
+
+    /// <summary>Null if the cluster has never moved keys.</summary>
+    internal MoveHistory? History { get; private init; }
+
+    private RestorePeriods? Periods { get; init; }
 
     public static async Task<RestorePoints> ReadAsync(
         IObjectStore store, ArchiveRoot root, RetryPolicy retries, CancellationToken cancellation = default)
@@ -25,8 +31,10 @@ public sealed record RestorePoints(
         List<ShardChains> shards = [.. catalog.RequiredShards.Select(catalog.Chains)];
         var snapshots = catalog.Objects.Where(value => value.Kind == ArchiveObjectKind.Snapshot && catalog.IsUsable(value)).OrderBy(
             static value => value.Ranges[0].LastTime);
-        return new RestorePoints(
-            root, catalog.Info?.ShardCount, RestorePlanner.Possible(shards), shards, [.. snapshots],
-            catalog.Objects.Sum(static value => value.StoredBytes));
+        var history = catalog.History;
+        var periods = history is null ? RestorePeriods.Of(shards) : MovePeriods.Of(history, new MovePlanner(history, shards));
+        var count = history?.After(history.Finished).Count ?? catalog.Info?.ShardCount;
+        var bytes = catalog.Objects.Sum(static value => value.StoredBytes);
+        return new RestorePoints(root, count, periods.Possible, shards, [.. snapshots], bytes) { History = history, Periods = periods };
     }
 }

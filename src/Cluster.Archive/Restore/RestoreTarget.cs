@@ -41,4 +41,10 @@ public sealed record RestoreTarget
     /// <summary>That shard alone.</summary>
     public static RestoreTarget OnlyRecord(int shard, Lsn lsn) =>
         new() { OnlyRecords = true, Records = new Dictionary<int, Lsn> { [shard] = lsn } };
+
+    /// <summary>The branch of a shard that has the target.</summary>
+    internal ShardChains BranchOf(ShardChains shard) => Time is { } time && !Records.ContainsKey(shard.Shard) ? shard.At(time) : shard;
+
+    internal RestoreTarget Without(IEnumerable<int> shards) =>
+        this with { Records = Records.ExceptBy(shards, static record => record.Key).ToDictionary() };
 }

@@ -2,6 +2,13 @@ using Cluster.Storage.Archive.Chain;
 
 namespace Cluster.Storage.Archive.Restore;
 
+/// <param name="Possible">The outer bounds; null if a shard has no chain.</param>
+/// <param name="Windows">The parts of it that lie in no hole, ascending.</param>
+internal sealed record RestorePeriods(RestoreRange? Possible, IReadOnlyList<RestoreRange> Windows)
+{
+    public static RestorePeriods Of(IReadOnlyList<ShardChains> shards) => new(RestorePlanner.Possible(shards), RestoreWindows.Of(shards));
+}
+
 /// <summary>The spans of time in which no shard has a hole. Pure.</summary>
 internal static class RestoreWindows
 {
@@ -24,7 +31,7 @@ internal static class RestoreWindows
         var covered = new List<RestoreRange>();
         foreach (var chain in shard.Chains)
         {
-            var (from, through) = (chain.Start is null ? 0 : shard.Times.From(chain), shard.Times.CompleteThrough(chain.End));
+            var (from, through) = (chain.Start is null ? 0 : shard.Times.From(chain), shard.CompleteThrough(chain.End));
             from = Math.Max(from, shard.Begun);
             if (covered is [.., var last] && from <= last.Through)
                 covered[^1] = last with { Through = Math.Max(last.Through, through) };

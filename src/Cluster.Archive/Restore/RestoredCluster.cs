@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;
@@ -7,7 +8,16 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Node">Its first node.</param>
 /// <param name="ShardCount">The same as in the old cluster, because it determines which shard holds a key.</param>
 /// <param name="Settings">The old cluster's archived settings.</param>
-public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IReadOnlyDictionary<string, string> Settings);
+public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IReadOnlyDictionary<string, string> Settings)
+{
+    /// <summary>Its map, in which each shard serves or is gone. Null if the old cluster never moved keys.</summary>
+    internal MoveHistory? History { get; init; }
+
+    /// <summary>The data shards that have its keys.</summary>
+    internal IEnumerable<int> Serving => History?.After(History.Finished) ?? Enumerable.Range(0, ShardCount);
+
+    internal bool IsChild(int shard) => shard >= 0 && History?[shard].BornIn > 0;
+}
 
 /// <summary>Assigns restored shards to their new cluster. Implemented above Storage, which knows neither members nor topologies.</summary>
 public interface IRestoredIdentity

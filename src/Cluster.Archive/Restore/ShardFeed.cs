@@ -1,8 +1,10 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;
@@ -24,6 +26,9 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
 
     /// <summary>The newest restored record, or None.</summary>
     public Lsn Last => _open?.Last ?? Lsn.None;
+
+    /// <summary>As a child of a move, it has all its keys.</summary>
+    public bool IsFilled => _open is not null && ArchivedPhase.IsPastCopy(MoveMark.PhaseOf(_open.Store.Find(MoveMark.Key)));
 
     /// <summary>Opens what an earlier run has left. Blocks.</summary>
     public void OpenExisting(CancellationToken cancellation)
@@ -91,6 +96,14 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
         _open = null;
     }
 
+    /// <summary>Deletes the shard (F2), also one that was never opened here.</summary>
+    public void Discard()
+    {
+        Dispose();
+        _replacement.Recover();
+        _replacement.Discard();
+    }
+
     private async Task RunAsync(LocalCopies copies, RestoringShard open, ChainStep step, Lsn through, CancellationToken cancellation)
     {
         // This verifies the file, so damage is found before anything is appended.
@@ -114,13 +127,6 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
                 Discard();
             throw error as ArchiveException ?? new ArchiveException(step.Object.Name, error.Message, error);
         }
-    }
-
-    /// <summary>Deletes the shard (F2).</summary>
-    private void Discard()
-    {
-        Dispose();
-        _replacement.Discard();
     }
 
     /// <summary>Replaces the shard with a snapshot (F3).</summary>

@@ -20,6 +20,7 @@ public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapsh
 ///   times. The local clock is not used.
 /// T5 No start outlives its chain, which would create a hole.
 /// T6 An abandoned branch stays whole until the newest one has a snapshot that is old enough to be its oldest.
+/// T7 A shard that a move has replaced goes as a whole, after the last of the meta shard's snapshots that could need it.
 /// </summary>
 /// <param name="Deletions">Chain starts come first, so that an interruption leaves no hole (T5).</param>
 public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
@@ -47,6 +48,8 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
             spared[shard] = whole.Branch == chains[shard].Branch ? whole.Chains : [];
         }
 
+        bool IsNeeded(int shard) => !catalog.Former.IsObsolete(shard, shards.GetValueOrDefault(-1)?.Oldest);
+        bool IsObsolete(ArchiveRange range) => !IsNeeded(range.Shard);
         bool IsAbandoned(ArchiveRange range) => range.Branch < chains[range.Shard].Branch;
         bool IsOld(ArchiveRange range) =>
             shards[range.Shard].Oldest is { } oldest && (IsAbandoned(range) || range.Last <= oldest.Ranges[0].Last);
@@ -57,9 +60,11 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
 
         bool MayGo(ArchiveObject value) => value.Kind switch
         {
+            _ when value.Ranges.All(IsObsolete) => true,
             ArchiveObjectKind.Snapshot when !IsAbandoned(value.Ranges[0]) =>
                 shards[value.Ranges[0].Shard].Oldest is { } oldest && value.Ranges[0].Last < oldest.Ranges[0].Last,
-            ArchiveObjectKind.Tail => value.Ranges.All(range => IsOld(range) || (IsLeftOver(value) && IsCovered(range))),
+            ArchiveObjectKind.Tail =>
+                value.Ranges.All(range => IsOld(range) || IsObsolete(range) || (IsLeftOver(value) && IsCovered(range))),
             _ => IsOld(value.Ranges[0]),
         };
 
@@ -69,9 +74,10 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
             .FirstOrDefault(range => range.First == Lsn.First && IsOld(range)) is { Shard: var held })
             shards[held] = new ShardRetention(held, null, chains[held].Chains.Count(static chain => chain.Start is not null));
 
-        var deletions = objects.Where(MayGo).OrderBy(static value => value.Kind == ArchiveObjectKind.Snapshot ? 0 : IsBirth(value) ? 1 : 2)
+        var deletions = objects.Where(MayGo).OrderBy(value => value.Ranges.All(IsObsolete))
+            .ThenBy(static value => value.Kind == ArchiveObjectKind.Snapshot ? 0 : IsBirth(value) ? 1 : 2)
             .ThenBy(static value => value.Kind == ArchiveObjectKind.Segment).ThenBy(static value => value.Name, StringComparer.Ordinal);
-        return new RetentionPlan([.. deletions], [.. shards.Values]);
+        return new RetentionPlan([.. deletions], [.. shards.Values.Where(shard => IsNeeded(shard.Shard))]);
     }
 
     private static bool IsBirth(ArchiveObject value) =>

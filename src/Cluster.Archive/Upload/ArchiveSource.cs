@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Upload;
@@ -171,6 +172,27 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         }
 
         return (long)bytes;
+    }
+
+    /// <summary>Whether one of these committed records writes the mark of a move.</summary>
+    internal bool HasMark(Lsn after, Lsn through)
+    {
+        while (after < through)
+        {
+            using var slice = Read(after, SliceBytes) ?? throw new LogReleasedException(after.Next, First);
+            for (var i = 0; i < slice.RangeCount; i++)
+            {
+                for (var rest = slice.Range(i); rest.Length > 0 && after < through; after = after.Next)
+                {
+                    var record = RecordView.FromTrusted(rest[..RecordView.LengthAt(rest)]);
+                    if (ArchivedPhase.Of(record) is not null)
+                        return true;
+                    rest = rest[record.Length..];
+                }
+            }
+        }
+
+        return false;
     }
 
     /// <summary>The timestamp of the next record, in µs since 1970; null if it is not committed yet.</summary>

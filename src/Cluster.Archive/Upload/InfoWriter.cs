@@ -8,19 +8,27 @@ internal static class InfoWriter
 {
     public static async Task WriteAsync(UploadContext context, SideReader sides, ArchiveInfo info, CancellationToken cancellation)
     {
-        var names = await sides.ListAsync("cluster-", cancellation).ConfigureAwait(false);
-        long sequence = 0;
-        if (names.Max(StringComparer.Ordinal) is { } newest)
-        {
-            sequence = Convert.ToInt64(newest["cluster-".Length..][..16], 16);
-            if (await ReadAsync(context, newest, cancellation).ConfigureAwait(false) is { } known && IsSame(known, info))
-                return;
-        }
+        var (sequence, known) = await NewestAsync(context, sides, cancellation).ConfigureAwait(false);
 
+        // A deposed leader of the meta shard must not take the map back.
+        if (known is not null && (IsSame(known, info) || ProgressOf(known) > ProgressOf(info)))
+            return;
         var next = info with { Sequence = sequence + 1, CreatedAt = context.Now };
         await ArchiveUpload.PutOneAsync(context.Store, context.Root.Path, next.Name, ObjectContent.FromBytes(next.Encode()),
             context.Retries, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>The highest sequence number, or 0, and its description if that can be read.</summary>
+    public static async Task<(long Sequence, ArchiveInfo? Info)> NewestAsync(
+        UploadContext context, SideReader sides, CancellationToken cancellation)
+    {
+        var names = await sides.ListAsync("cluster-", cancellation).ConfigureAwait(false);
+        return names.Max(StringComparer.Ordinal) is { } newest
+            ? (Convert.ToInt64(newest["cluster-".Length..][..16], 16), await ReadAsync(context, newest, cancellation).ConfigureAwait(false))
+            : (0, null);
+    }
+
+    private static int ProgressOf(ArchiveInfo info) => info.History?.Progress ?? 0;
 
     /// <summary>Returns null for a corrupt description, which the next one supersedes.</summary>
     private static async Task<ArchiveInfo?> ReadAsync(UploadContext context, string name, CancellationToken cancellation)
@@ -37,7 +45,7 @@ internal static class InfoWriter
     }
 
     private static bool IsSame(ArchiveInfo known, ArchiveInfo info) =>
-        known.ShardCount == info.ShardCount && known.HashSlots.SequenceEqual(info.HashSlots)
+        known.ShardCount == info.ShardCount && known.HashSlots.SequenceEqual(info.HashSlots) && ProgressOf(known) == ProgressOf(info)
         && known.Settings.Count == info.Settings.Count
         && info.Settings.All(setting => known.Settings.TryGetValue(setting.Key, out var value) && value == setting.Value);
 }

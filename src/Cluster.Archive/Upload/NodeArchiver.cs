@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Snapshots;
@@ -53,6 +54,12 @@ public sealed class NodeArchiver : IAsyncDisposable
     public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
 
     internal bool HoldsLease => _lease?.IsHeld == true;
+
+    /// <summary>The cluster's map for its description; null until the first move. Any thread.</summary>
+    internal MoveHistory? History { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The newest move that the archive was seen to describe. Any thread.</summary>
+    internal int DescribedMove { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>The clock that dates its objects, µs since 1970.</summary>
     public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
@@ -185,7 +192,17 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         await OpenAsync(cancellation).ConfigureAwait(false);
         _context!.CheckLease();
+        if (History is { } history)
+            info = info with { ShardCount = history.Shards.Count, HashSlots = [.. history.HashSlots], History = history };
         await InfoWriter.WriteAsync(_context, _sides!, info, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Updates <see cref="DescribedMove"/>.</summary>
+    internal async Task ReadClusterInfoAsync(CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        var (_, info) = await InfoWriter.NewestAsync(_context!, _sides!, cancellation).ConfigureAwait(false);
+        DescribedMove = info?.History?.Newest ?? 0;
     }
 
     /// <summary>Applies the retention policy, reading all metadata objects. One node is enough; concurrent calls are harmless.</summary>
@@ -216,6 +233,11 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         var manifest = lease.Manifest;
         var end = new LogPoint(manifest.Last, manifest.Digest, manifest.LastTerm);
+
+        // The phase at the snapshot's end is unknown if it has changed since. The next attempt ends later.
+        var (committed, phase) = start.Committed;
+        if (ArchivedPhase.IsPastCopy(phase) && led.Source.HasMark(end.Lsn, committed))
+            return;
         var time = led.Source.TimeAfter(end.Lsn - 1) ?? Now;
         await RecordGapAsync(led, end, time, cancellation).ConfigureAwait(false);
         lock (_lock)
@@ -233,7 +255,8 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
 
         var offset = start.ExpiryOffsetAt(end.Lsn);
-        var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, cancellation).ConfigureAwait(false);
+        var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, cancellation)
+            .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
         led.Recipients = [];
         led.Problem = null;

@@ -1,5 +1,7 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage.Archive.Upload;
@@ -22,9 +24,11 @@ internal static class SnapshotUploader
     /// <param name="lease">The caller keeps ownership.</param>
     /// <param name="time">The timestamp of the snapshot's last record, in µs.</param>
     /// <param name="expiryOffset">The expiry offset at that record, in µs.</param>
+    /// <param name="phase">The shard's phase at that record.</param>
     /// <param name="cancellation">Cancelling leaves uploaded parts behind.</param>
     public static async Task<ArchiveObject> RunAsync(
-        UploadContext context, SnapshotLease lease, int branch, long time, long expiryOffset, CancellationToken cancellation)
+        UploadContext context, SnapshotLease lease, int branch, long time, long expiryOffset, MovePhase phase,
+        CancellationToken cancellation)
     {
         var manifest = lease.Manifest;
         var name = ArchiveNames.Snapshot(manifest.Shard, manifest.Last, manifest.Id);
@@ -59,6 +63,7 @@ internal static class SnapshotUploader
             FirstTime = time,
             LastTime = time,
             ExpiryOffsets = expiryOffset == 0 ? [] : [new ExpiryOffsetChange(manifest.Last, expiryOffset)],
+            Phases = ArchivedPhase.IsPastCopy(phase) ? [new ArchivedPhase(manifest.Last, time, phase, Move: 0)] : [],
             Bytes = lease.Bytes,
         };
         var value = context.Describe(ArchiveObjectKind.Snapshot, name, files, [range]);

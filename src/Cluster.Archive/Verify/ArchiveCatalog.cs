@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Archive.Verify;
 
@@ -37,29 +39,46 @@ public sealed class ArchiveCatalog
 
     public IReadOnlyList<ArchiveFinding> Findings => _findings;
 
-    /// <summary>All expected or present shards, the meta shard first.</summary>
+    /// <inheritdoc cref="ArchiveInfo.History"/>
+    internal MoveHistory? History => Info?.History;
+
+    internal FormerShards Former { get; private set; } = null!;
+
+    /// <summary>Set if the logs show that keys have moved in a way that <see cref="Info"/> does not describe.</summary>
+    internal ArchiveFinding? UnknownMove => Objects.SelectMany(static value => value.Ranges).FirstOrDefault(IsOfUnknownMove) is { } range
+        ? new(ArchiveFindingKind.Missing, ArchiveNames.Shard(range.Shard),
+            "it took part in a move that no cluster-*.info object describes: put the newest of those objects back")
+        : null;
+
+    /// <summary>All expected or present shards, the meta shard first. Those that no restore needs after a move are left out.</summary>
     public IReadOnlyList<int> Shards
     {
         get
         {
             var shards = new SortedSet<int>(Heads.Select(static head => head.Shard));
             for (var shard = -1; shard < (Info?.ShardCount ?? -1); shard++)
-                shards.Add(shard);
+            {
+                if (History?.Has(shard) != true || History[shard].Life != ArchivedLife.Planned)
+                    shards.Add(shard);
+            }
+
             foreach (var value in Objects)
             {
                 foreach (var range in value.Ranges)
                     shards.Add(range.Shard);
             }
 
-            return [.. shards];
+            var metaStart = History is null ? null : Chains(-1).Branches.SelectMany(static meta => meta.Chains).FirstOrDefault()?.Start;
+            return [.. shards.Where(shard => !Former.IsObsolete(shard, metaStart))];
         }
     }
 
     /// <summary>Data shards. Without <see cref="Info"/> it is a lower bound: the highest shard that anything names.</summary>
     public int ShardCount => Info?.ShardCount ?? Math.Max(0, Shards.DefaultIfEmpty().Max()) + 1;
 
-    /// <summary>The shards that a restore needs, the meta shard first.</summary>
-    public IEnumerable<int> RequiredShards => Enumerable.Range(-1, ShardCount + 1).Union(Shards);
+    /// <summary>The shards that a restore needs, the meta shard first. After a move, each moment needs only some.</summary>
+    public IEnumerable<int> RequiredShards =>
+        History is null ? Enumerable.Range(-1, ShardCount + 1) : Shards.Where(shard => shard < ShardCount);
 
     /// <summary>When the store last saw a write, by its own clock, µs since 1970. Null if it has no modification times.</summary>
     public long? LastStoredAt => _storedAt.Values.Max();
@@ -138,7 +157,10 @@ public sealed class ArchiveCatalog
         .Concat(Heads.Select(static head => (head.Shard, End: (head.Branch, Last: head.Lsn))))
         .GroupBy(static item => item.Shard).ToDictionary(static ends => ends.Key, static ends => ends.Max(static item => item.End));
 
-    public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads, Rests);
+    public ShardChains Chains(int shard) => ChainBuilder.Build(shard, Objects.Where(IsUsable), Heads, Rests) with
+    {
+        LeftIn = History?.Has(shard) == true ? History[shard].LeftIn : 0,
+    };
 
     /// <summary>The findings from each shard's chains of usable objects.</summary>
     public List<ArchiveFinding> ChainFindings()
@@ -150,6 +172,8 @@ public sealed class ArchiveCatalog
         if (Heads.Count == 0 && Objects.Count > 0)
             findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
                 "no lease records how far the shards were archived, so a loss of the newest objects cannot be detected"));
+        if (UnknownMove is { } move)
+            findings.Add(move);
         var shards = Shards.Select(Chains).ToList();
         foreach (var chains in shards)
             ShardFindings.Add(findings, chains, Heads);
@@ -183,11 +207,17 @@ public sealed class ArchiveCatalog
         }
     }
 
+    /// <summary>A move begins before the cluster object names it, but is sealed only afterwards.</summary>
+    private bool IsOfUnknownMove(ArchiveRange range) => range.Phases.Any(mark => range.Shard >= Info?.ShardCount
+        ? mark.IsFilled
+        : mark.Phase is MovePhase.Sealed or MovePhase.Ready && mark.Move > (History?.Newest ?? 0));
+
     private void Take(SortedDictionary<string, long> listed, ConcurrentDictionary<string, object> small)
     {
         var objects = new List<ArchiveObject>();
         var heads = new List<ArchiveHead>();
         var rests = new List<ArchiveRest>();
+        var infos = new List<ArchiveInfo>();
         var referenced = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (name, bytes) in listed)
         {
@@ -208,8 +238,8 @@ public sealed class ArchiveCatalog
                     if (info.ClusterId != Root.Cluster || info.Generation != Root.Generation)
                         _findings.Add(new(ArchiveFindingKind.Misplaced, name,
                             $"it belongs to cluster {info.ClusterId}, generation {info.Generation}"));
-                    else if (Info is null || info.Sequence > Info.Sequence)
-                        Info = info;
+                    else
+                        infos.Add(info);
                     break;
                 case ArchiveObject value:
                     objects.Add(value);
@@ -225,6 +255,9 @@ public sealed class ArchiveCatalog
                     "no readable side object refers to it: its upload is in progress or was interrupted, or the side object is lost"));
         }
 
+        // Their names sort by sequence.
+        Info = infos.LastOrDefault();
+        Former = new FormerShards(infos, name => _storedAt.GetValueOrDefault(name));
         Objects = objects;
         Heads = heads;
         Rests = rests;

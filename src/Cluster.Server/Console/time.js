@@ -17,7 +17,7 @@ import { valueFacts, valuePart } from './value.js';
  * @typedef {{ time: number, shard: number, lsn: number, change: string, key: string | null, type?: string, valueBytes?: number }} Change
  */
 /** @typedef {{ changes: Change[], omitted: number, notSearched: string[] }} Changes */
-/** @typedef {{ db: string, key: string, lsn: number }} Version */
+/** @typedef {{ db: string, key: string, shard: number, lsn: number }} Version */
 
 /** @type {Page} */
 export function timePage(parameters, signal) {
@@ -94,7 +94,7 @@ function keyHistory(parameters, signal, mark) {
         return detail.show(card('Many keys', when, empty('Name one key to see what it held',
           'To bring all back, use `cluster archive find` and `cluster archive restore --keys`.')));
       }
-      const version = { db, key, lsn: isSet ? lsn : lsn - 1 };
+      const version = { db, key, shard, lsn: isSet ? lsn : lsn - 1 };
       const title = isSet ? `as it was set at ${when}` : `just before the ${change} at ${when}`;
       detail.load(signal => pastValue(version, title, signal), 'Rebuilding the shard as it was…').focus();
     });

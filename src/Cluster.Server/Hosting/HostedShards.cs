@@ -60,6 +60,7 @@ internal sealed class HostedShards : NodeShards
             CommitPolicy = settings.CommitPolicy,
             Reads = settings.Reads,
             ClockDriftPercent = settings.ClockDriftPercent,
+            IsArchived = settings.Archive is not null,
             TimeRecordInterval = settings.Archive is null ? TimeSpan.Zero : TimeRecordInterval,
             SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
             BalanceLeadersAfter = settings.BalanceLeadersAfter,

@@ -319,7 +319,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
             _api!.Restore = new RestoreEndpoint(archive, root);
-            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage, topology.ShardCount));
+            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage));
             _testRestore = TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore"));
             if (_testRestore is not null) Monitored(_testRestore);
         }

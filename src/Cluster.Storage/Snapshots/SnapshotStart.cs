@@ -44,7 +44,11 @@ public sealed class SnapshotStart : IDisposable
         _merged = AcquireMerged(state);
         _horizon = Lsn.Min(state.CommitLsn, source.FlushedLsn); // S12; after the manifest, which a merge may have renewed since
         _segments = source.AcquireThrough(_horizon);
+        Committed = (state.CommitLsn, MoveMark.PhaseOf(state.FindCommitted(state.Hash(MoveMark.Key))));
     }
+
+    /// <summary>The last committed record at its start, and the shard's phase there. The snapshot may end before that record.</summary>
+    internal (Lsn Lsn, MovePhase Phase) Committed { get; }
 
     /// <summary>The expiry offset in force at the snapshot's last record, µs.</summary>
     internal long ExpiryOffsetAt(Lsn last) => _clocks.TryAt(last, out var clock) ? ClockRecord.Of(clock).ExpiryOffset : 0;

@@ -1,5 +1,8 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Topology;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
@@ -60,14 +63,20 @@ public sealed class OfflineReplica : ILogListener, IDisposable
             && configuration.TryFind(_node.NodeId, out var member) && member.Incarnation == state.Incarnation;
         return new HeldShard(
             _shard, _store.LastTerm.Value, _store.LastLsn.Value, _store.CommitLsn.Value, _store.Recovery.LastTimestamp, counts,
-            [.. configuration.Voters.Select(voter => voter.Node)]);
+            [.. configuration.Voters.Select(voter => voter.Node)])
+        {
+            Phase = MoveMark.PhaseOf(_store.Find(MoveMark.Key)),
+        };
     }
 
     /// <summary>
     /// Durably makes this replica the only voter. A crash leaves it unchanged, or with a higher term and an incarnation that no
     /// configuration names. The step must then be repeated before the node runs (<see cref="BootstrapState.Recovering"/>).
     /// </summary>
-    public void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now)
+    public void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now) => BecomeSoleVoter(firstVoters, now, content: null);
+
+    /// <param name="content">The outcome of the recovery, with which the replica's part in a move must agree.</param>
+    internal void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now, TopologyContent? content)
     {
         var newest = Newest(firstVoters);
         if (!SoleVoter.Is(_node.NodeId, State, newest))
@@ -78,6 +87,8 @@ public sealed class OfflineReplica : ILogListener, IDisposable
             ConfigurationCodec.Write(sole.Configuration, payload);
             _store.AppendConfiguration(sole.State.Term, Math.Max(now, _store.Recovery.LastTimestamp + 1), payload);
         }
+
+        if (content is not null) SettleMove(content);
 
         // Accept any earlier loss: no leader is left to assign a new incarnation.
         if (_store.Recovery.MayHaveLostAcknowledged) Wait(_store.Log.ClearDoubt);
@@ -104,6 +115,21 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     private Configuration Newest(IReadOnlyList<Guid> firstVoters) => _store.LastConfiguration is { } record
         ? ConfigurationCodec.Read(record.Lsn, record.Payload.Span)
         : new Configuration(Lsn.None, [.. firstVoters.Select(voter => new Member(voter, 1))], []);
+
+    /// <summary>A crash leaves the old mark, so the step is repeated.</summary>
+    private void SettleMove(TopologyContent content)
+    {
+        var mark = StoredMark.Of(_store);
+        bool isEmptied = MoveRecovery.IsEmptied(content, _shard, mark.Phase);
+        if (MoveRecovery.MarkFor(content, _shard, mark, _store.LastLsn.Value + (isEmptied ? 2 : 1)) is not { } next) return;
+
+        // A sole voter's log is committed. That makes room for another write.
+        _store.AdvanceCommit(_store.FlushedLsn);
+        var (term, time) = (_store.LastTerm, _store.Log.LastTimestamp);
+        if ((isEmptied && !_store.AppendFlushKeys(term, time, session: default).Appended)
+            || !_store.AppendPut(term, time, session: default, MoveMark.Key, next.ToValue()).Appended)
+            throw new StorageFailedException(StorageFailure.Io, "write", $"shard {_shard}");
+    }
 
     /// <summary>Flushes; throws if that failed.</summary>
     private void Close()

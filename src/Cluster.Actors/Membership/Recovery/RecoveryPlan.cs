@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Membership.Recovery;
 
@@ -25,7 +26,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 /// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
 /// derives the same plan from the same reports and executes its own part.
 /// Invariants:
-/// I1 A shard whose survivors can elect a leader is never touched.
+/// I1 A shard whose survivors can elect a leader is never touched, unless it must take back its part in a move.
 /// I2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
@@ -42,23 +43,22 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         var topology = NewestOf(reports);
         CheckNodes(topology, reports, [.. givenUp.Select(name => NodeOf(topology, name))]);
         var survivors = reports.Select(report => report.Node).Order().ToImmutableArray();
-        var outcomes = ImmutableArray.CreateBuilder<ShardOutcome>(topology.ShardCount + 1);
-        var placements = ImmutableArray.CreateBuilder<ImmutableArray<Guid>>(topology.ShardCount);
-        var (meta, metaVoters) = Decide(ShardId.Meta, reports, survivors);
-        outcomes.Add(meta);
-        for (int shard = 0; shard < topology.ShardCount; shard++)
-        {
-            var (outcome, placement) = Decide(shard, reports, survivors);
-            outcomes.Add(outcome);
-            placements.Add(placement);
-        }
-
-        if (outcomes.All(outcome => outcome.Fate == ShardRecoveryKind.KeepsQuorum))
+        var decided = topology.RunningShards.ToDictionary(shard => shard, shard => Decide(shard, reports, survivors));
+        if (decided.Values.All(shard => shard.Outcome.Fate == ShardRecoveryKind.KeepsQuorum))
             throw new RecoveryRefusedException("the survivors have a majority of every shard's replicas: nothing has to be given up. "
                 + "Start these nodes; the lost replicas are re-created automatically");
 
         var lineage = topology.Lineage.Recovered(SurvivorReport.RecoveryOf(reports));
-        var remaining = placements.MoveToImmutable();
+        topology = topology with { Layout = MoveRecovery.Decide(topology.Layout, shard => PhasesOf(shard, reports)) };
+        foreach (int shard in topology.Map.Serving)
+        {
+            bool isStuck = MoveRecovery.IsStuck(topology, shard, PhasesOf(shard, reports));
+            if (isStuck && decided[shard].Outcome.Fate == ShardRecoveryKind.KeepsQuorum) decided[shard] = Alone(shard, reports, topology);
+        }
+
+        var metaVoters = decided[ShardId.Meta].Placement;
+        ImmutableArray<ImmutableArray<Guid>> remaining =
+            [.. Enumerable.Range(0, topology.ShardCount).Select(shard => decided.TryGetValue(shard, out var one) ? one.Placement : [])];
         var content = topology with
         {
             Epoch = topology.Epoch + EpochStep,
@@ -73,18 +73,13 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
                 : new MembershipHistory(metaVoters, remaining, [],
                     [.. topology.Life.Left, .. topology.Nodes.Where(node => !survivors.Contains(node.Id)).Select(node => node.Id)], []),
         };
-        return new RecoveryPlan(content, outcomes.MoveToImmutable());
+        return new RecoveryPlan(content, [.. topology.RunningShards.Select(shard => decided[shard].Outcome)]);
     }
 
     private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Decide(
         int shard, IReadOnlyList<SurvivorReport> reports, ImmutableArray<Guid> survivors)
     {
-        // I2: a learner or a replica in doubt holds a prefix of a leader's log like any other.
-        var newestFirst = reports.Where(report => report.Find(shard) is not null)
-            .Select(report => (report.Node, Held: report.Find(shard)!))
-            .OrderByDescending(replica => (replica.Held.LastTerm, replica.Held.LastLsn, replica.Held.Counts, MayStand(replica)))
-            .ThenBy(replica => replica.Node)
-            .ToList();
+        var newestFirst = NewestFirst(shard, reports);
         if (newestFirst.Count == 0)
         {
             var next = survivors[(shard - ShardId.Meta) % survivors.Length];
@@ -104,6 +99,32 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         var (holder, best) = newestFirst[0];
         return (new ShardOutcome(shard, ShardRecoveryKind.GoesOn, holder, best), [holder]);
     }
+
+    /// <summary>Only a sole voter can get a mark while no node runs. By I2 it loses nothing, unless the others can outvote it.</summary>
+    private static (ShardOutcome Outcome, ImmutableArray<Guid> Placement) Alone(
+        int shard, IReadOnlyList<SurvivorReport> reports, TopologyContent topology)
+    {
+        var replicas = NewestFirst(shard, reports);
+        var (holder, best) = replicas[0];
+        var others = replicas.Skip(1).Select(replica => replica.Node).ToList();
+        if (replicas.Skip(1).Any(replica => replica.Held.Voters.Count(others.Contains) * 2 > replica.Held.Voters.Length))
+            throw new RecoveryRefusedException($"shard {shard} has stopped serving for a move that cannot be finished, and only one of its "
+                + "replicas can take that back: also give up one of "
+                + string.Join(", ", others.Select(node => topology.Find(node)!.Name)));
+        return (new ShardOutcome(shard, ShardRecoveryKind.KeepsQuorum, holder, best), [holder]);
+    }
+
+    /// <summary>I2: a learner or a replica in doubt holds a prefix of a leader's log like any other.</summary>
+    private static List<(Guid Node, HeldShard Held)> NewestFirst(int shard, IReadOnlyList<SurvivorReport> reports) =>
+    [
+        .. reports.Where(report => report.Find(shard) is not null)
+            .Select(report => (report.Node, Held: report.Find(shard)!))
+            .OrderByDescending(replica => (replica.Held.LastTerm, replica.Held.LastLsn, replica.Held.Counts, MayStand(replica)))
+            .ThenBy(replica => replica.Node),
+    ];
+
+    private static List<MovePhase> PhasesOf(int shard, IReadOnlyList<SurvivorReport> reports) =>
+        NewestFirst(shard, reports).ConvertAll(replica => replica.Held.Phase);
 
     private static bool MayStand((Guid Node, HeldShard Held) replica) => replica.Held.Counts && replica.Held.Voters.Contains(replica.Node);
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Membership.Recovery;
 
@@ -10,7 +11,11 @@ namespace Cluster.Actors.Membership.Recovery;
 /// <param name="Counts">False if it may lack acknowledged records and so cannot be part of a quorum.</param>
 /// <param name="Voters">The voters of the last configuration in its log.</param>
 public sealed record HeldShard(
-    int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters);
+    int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters)
+{
+    /// <summary>Of the last mark in its log.</summary>
+    internal MovePhase Phase { get; init; }
+}
 
 /// <summary>
 /// A stopped node's inventory for an unsafe recovery (docs/formats/recovery-report.md). Each survivor writes one and plans from all. The
@@ -19,6 +24,9 @@ public sealed record HeldShard(
 public sealed record SurvivorReport(Guid Node, TopologyContent Topology, ImmutableArray<HeldShard> Shards)
 {
     private const byte FormatVersion = 1;
+
+    /// <summary>Adds each replica's phase. Written only if one has a mark.</summary>
+    private const byte MovedVersion = 2;
 
     public HeldShard? Find(int shard)
     {
@@ -30,7 +38,8 @@ public sealed record SurvivorReport(Guid Node, TopologyContent Topology, Immutab
     public byte[] Encode()
     {
         using var to = new WireWriter();
-        to.U8(FormatVersion);
+        bool hasMarks = Shards.Any(held => held.Phase != MovePhase.None);
+        to.U8(hasMarks ? MovedVersion : FormatVersion);
         to.Guid(Node);
         Topology.Write(to);
         to.I32(Shards.Length);
@@ -43,6 +52,7 @@ public sealed record SurvivorReport(Guid Node, TopologyContent Topology, Immutab
             to.I64(held.Timestamp);
             to.Bool(held.Counts);
             to.Guids(held.Voters);
+            if (hasMarks) to.U8((byte)held.Phase);
         }
 
         return to.ToArray();
@@ -53,12 +63,17 @@ public sealed record SurvivorReport(Guid Node, TopologyContent Topology, Immutab
     {
         var from = new WireReader(bytes);
         byte version = from.U8();
-        if (version != FormatVersion) throw new WireFormatException($"expected recovery report format {FormatVersion}, got {version}");
+        if (version is not (FormatVersion or MovedVersion))
+            throw new WireFormatException($"expected recovery report format {FormatVersion} or {MovedVersion}, got {version}");
         var node = from.Guid();
         var topology = TopologyContent.Read(ref from);
         var shards = ImmutableArray.CreateBuilder<HeldShard>(from.Count(41));
         for (int i = shards.Capacity; i > 0; i--)
-            shards.Add(new HeldShard(from.I32(), from.I64(), from.I64(), from.I64(), from.I64(), from.Bool(), from.Guids()));
+        {
+            var held = new HeldShard(from.I32(), from.I64(), from.I64(), from.I64(), from.I64(), from.Bool(), from.Guids());
+            shards.Add(version == MovedVersion ? held with { Phase = (MovePhase)from.U8() } : held);
+        }
+
         from.End();
         return new SurvivorReport(node, topology, shards.MoveToImmutable());
     }

@@ -41,6 +41,9 @@ public sealed record ShardSettings
     /// <summary>An idle shard proves at this interval that its archive is complete. Zero disables that.</summary>
     public TimeSpan TimeRecordInterval { get; init; }
 
+    /// <summary>The node archives the shards that it leads.</summary>
+    internal bool IsArchived { get; init; }
+
     /// <summary>The next time record ends a segment of this age. With zero, segments end only by size.</summary>
     public TimeSpan SegmentAgeMax { get; init; }
 

@@ -97,6 +97,9 @@ public sealed class ShardCell(int shard)
     /// <summary>The LSN of its seal, once this node has led the shard and seen that committed. Otherwise 0.</summary>
     internal long SealedAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Of a child that this node leads: its last archived record, once the archive's map has the child.</summary>
+    internal Storage.Lsn ArchivedCopy { get; set; }
+
     /// <summary>Of the local replica's files.</summary>
     internal DamageList Damage { get; set; } = new();
 

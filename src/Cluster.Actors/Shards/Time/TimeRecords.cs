@@ -47,7 +47,7 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
 
         // The last space on a disk is left for more important records.
         bool hasRoom = _store.Log.Shortage is null;
-        bool endsSegment = hasRoom && IsSegmentOld();
+        bool endsSegment = hasRoom && (IsSegmentOld() || HasSealInLastSegment());
         if (!isWanted && !endsSegment && MayRest)
         {
             Rest(term, now);
@@ -73,6 +73,9 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
         long through = clock.Now - _store.ExpiryOffset - 2 * clock.SkewMax;
         _unproven = (new ShardRest(term, _store.LastLsn, through), context.Clock.Now);
     }
+
+    /// <summary>A retired shard stays until its seal is archived in a whole segment.</summary>
+    private bool HasSealInLastSegment() => context.Cell.SealedAt is > 0 and var seal && _store.Log.Segments[^1].First.Value <= seal;
 
     private bool IsSegmentOld()
     {

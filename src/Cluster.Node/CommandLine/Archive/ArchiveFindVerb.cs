@@ -63,8 +63,8 @@ internal static class ArchiveFindVerb
                     planning,
                     listed => new(archive.Store, listed, archive.Identities, archive.Retries)
                         { From = from, Through = through, Ends = catalog.KnownEnds(), Database = number },
-                    ShardsOf(catalog, number, bytes), bucketName is null ? bytes : BucketLog.DeletionKey(bucketName), changes.Add, token)
-                    .ConfigureAwait(false);
+                    ChangeSearch.ShardsOf(catalog, number, bytes), bucketName is null ? bytes : BucketLog.DeletionKey(bucketName),
+                    changes.Add, token).ConfigureAwait(false);
 
                 if (bucketName is not null) changes = DeletionsOf(changes);
                 if (what is not null) changes.RemoveAll(change => (change.Kind == ArchivedChangeKind.Swap) != wantsSwaps);
@@ -86,12 +86,6 @@ internal static class ArchiveFindVerb
         [.. from change in ofMark where change.Kind == ArchivedChangeKind.Set select change with { Kind = ArchivedChangeKind.Delete }];
 
     private static bool IsFlush(ArchivedChange change) => change.Kind is ArchivedChangeKind.FlushAll or ArchivedChangeKind.FlushDatabase;
-
-    private static IEnumerable<int> ShardsOf(ArchiveCatalog catalog, int database, byte[]? key)
-    {
-        var data = catalog.RequiredShards.Where(shard => shard >= 0 && Databases.IsIn(database, shard));
-        return key is null || catalog.Info is not { } info ? data : [Databases.ShardOf(database, key, info.ShardCount)];
-    }
 
     /// <summary>
     /// The time just before the last change. A FLUSHALL writes one record per shard at slightly different times, and a restore must stop

@@ -47,6 +47,13 @@ internal static class ArchiveListVerb
                 + $"{shard.Chains.Count(static chain => chain.Start is not null)}");
         }
 
+        foreach (int move in points.History?.Moves ?? [])
+        {
+            output.WriteLine($"move {move}{(move > points.History!.Finished ? ", under way" : "")}: "
+                + $"from shards {string.Join(", ", points.History.ParentsOf(move))} "
+                + $"to {string.Join(", ", points.History.ChildrenOf(move))}");
+        }
+
         foreach (var snapshot in points.Snapshots)
             output.WriteLine($"snapshot of {ArchiveNames.Shard(snapshot.Ranges[0].Shard)} at "
                 + $"{RestorePlanner.Moment(snapshot.Ranges[0].LastTime)}, record {snapshot.Ranges[0].Last}, "

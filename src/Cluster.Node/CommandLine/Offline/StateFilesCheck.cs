@@ -51,7 +51,9 @@ internal static class StateFilesCheck
             if (!Has(BootstrapFile.FileName)) return cluster is null ? null : Missing();
             var state = new BootstrapFile(files, dataFolder).Load();
             if (state.Committed is not { } topology) return ("no topology yet; ok", true);
-            string text = $"{topology.Lineage}, topology {topology.Epoch}, {topology.Nodes.Length} nodes, {topology.ShardCount} shards";
+            var map = topology.Map;
+            string text = $"{topology.Lineage}, topology {topology.Epoch}, {topology.Nodes.Length} nodes, {map.Serving.Length} shards";
+            if (map.IsMoving) text += $", move {map.Moves} is under way";
             if (state.Refusal(dataFolder, cluster, FeatureRange.OfThisProcess()) is { } refusal)
                 text += $"; the node cannot start: {refusal}";
             return cluster is null || cluster == topology.ClusterId

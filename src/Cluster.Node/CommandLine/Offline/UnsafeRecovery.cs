@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Node.Hosting;
@@ -21,7 +20,8 @@ namespace Cluster.Node.CommandLine;
 /// 3a. If no survivor has it, set aside any other history and create it empty. The next run handles a missing or empty folder.
 /// 3b. Take a new term and incarnation. No configuration names that incarnation, and the next run takes a higher one.
 /// 3c. Append and sync a configuration with this replica as the only member. The next run leaves it as it is.
-/// 3d. Clear the in-doubt mark, if any. The shard is done.
+/// 3d. Append the mark that ends its part in a move, if it needs one (<see cref="MoveRecovery"/>). The next run finds it.
+/// 3e. Clear the in-doubt mark, if any. The shard is done.
 /// 4. Commit the outcome as the topology. The node is in the next recovery generation, and a rerun reports that.
 /// So the node never runs with only some shards recovered, or under the old generation once any shard is.
 /// A state file that was renamed but not synced is made durable before use: opening node.state syncs their common folder.
@@ -83,12 +83,14 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     private void Finish(NodeStateFile node, BootstrapState state, TopologyContent before, TopologyContent content)
     {
         long now = (environment.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-        for (int shard = ShardId.Meta; shard < content.ShardCount; shard++)
+        foreach (int shard in content.RunningShards)
         {
             if (content.PlacementOf(shard) is not [var only] || only != node.NodeId) continue;
             using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment)
                 ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
-            replica.BecomeSoleVoter(before.BirthOf(shard), now);
+
+            // This node may not have heard of the move that added the shard.
+            replica.BecomeSoleVoter((shard < before.ShardCount ? before : content).BirthOf(shard), now, content);
             environment.CrashPoints.Reached("recovery.shard");
         }
 
@@ -117,7 +119,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     private SurvivorReport Examine(NodeStateFile node, TopologyContent topology, CancellationToken cancellation)
     {
         var held = ImmutableArray.CreateBuilder<HeldShard>();
-        for (int shard = ShardId.Meta; shard < topology.ShardCount; shard++)
+        foreach (int shard in topology.RunningShards)
         {
             cancellation.ThrowIfCancellationRequested();
             using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment);
@@ -184,6 +186,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             string holder = NameOf(before, shard.Holder);
             output.WriteLine(shard switch
             {
+                _ when MoveRecovery.TextOf(plan.Content, shard) is { } text => $"{name}: {text}",
                 { Fate: ShardRecoveryKind.KeepsQuorum } => $"{name}: a majority is left, nothing is lost",
                 { Replica: { } replica } => $"{name}: continues on {holder} from LSN {replica.LastLsn}, known committed up to "
                     + $"{replica.CommitLsn}, newest record at {TimeOf(replica.Timestamp)}; MAY BE LOST: "
@@ -193,6 +196,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             });
         }
 
+        if (MoveRecovery.TextOf(plan.Content) is { } move) output.WriteLine(move);
         var givenUp = before.Nodes.Where(node => plan.Content.Find(node.Id) is null).Select(node => node.Name);
         output.WriteLine($"given up: {string.Join(", ", givenUp)}; {NameOf(before, self)} "
             + $"continues{(plan.Content.Nodes.Length == 1 ? " alone" : "")}, in recovery generation {plan.Content.RecoveryGeneration}");

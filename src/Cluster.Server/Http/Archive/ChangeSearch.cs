@@ -1,3 +1,4 @@
+using Cluster.Actors.Archive;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
@@ -21,6 +22,14 @@ internal static class ChangeSearch
         foreach (int shard in shards)
             missing.AddRange((await search.RunAsync(shard, wanted, found, cancellation).ConfigureAwait(false)).Select(Describe));
         return missing;
+    }
+
+    /// <summary>The shards that have had the key, oldest first. Without a key, those that have had a part of the database.</summary>
+    public static List<int> ShardsOf(ArchiveCatalog catalog, int database, byte[]? key)
+    {
+        var map = ArchivedMap.MapOf(catalog.History, catalog.ShardCount);
+        return [.. catalog.RequiredShards.Where(shard => shard >= 0
+            && (key is null || catalog.Info is null ? map[shard].Keys.Has(database) : map[shard].Keys.Owns(database, key)))];
     }
 
     public static string TypeOf(ArchivedChange change) => KeyTags.NameOf(KeyTags.TypeOf(change.Tag));

@@ -46,7 +46,7 @@ internal sealed class KeyHistory(RespServices resp, OwnArchive archive)
     {
         var (key, found) = (request.Key, ValueDocument.None);
         request.Require("TYPE", key);
-        await archive.VisitAsync(request.Database, key, RecordOf(request), ReadString, ReadCollection, request.Aborted)
+        await archive.VisitAsync(request.Database, key, ShardOf(request), RecordOf(request), ReadString, ReadCollection, request.Aborted)
             .ConfigureAwait(false);
         return found;
 
@@ -70,13 +70,14 @@ internal sealed class KeyHistory(RespServices resp, OwnArchive archive)
     public Task<CommandReply> RestoreAsync(ConsoleRequest request)
     {
         var (key, record, replaces) = (request.Key, RecordOf(request), request.Context.Query("replace") == "true");
+        int? shard = ShardOf(request);
         request.Require("RESTORE", key, 0, "");
         return LocalClient.RunAsync(resp, request, Caller.Node.User!, async client =>
         {
             var writer = new KeyWriter(resp.NodeName, onlyMissing: !replaces, request.Database, _ => client.Blocking());
             try
             {
-                await archive.VisitAsync(request.Database, key, record, WriteString, writer.SetCollection, request.Aborted)
+                await archive.VisitAsync(request.Database, key, shard, record, WriteString, writer.SetCollection, request.Aborted)
                     .ConfigureAwait(false);
                 await Task.Run(writer.Finish, request.Aborted).ConfigureAwait(false);
             }
@@ -95,6 +96,9 @@ internal sealed class KeyHistory(RespServices resp, OwnArchive archive)
             }
         });
     }
+
+    private static int? ShardOf(ConsoleRequest request) =>
+        request.Context.Query("shard") is null ? null : (int)Math.Min(request.Number("shard"), int.MaxValue);
 
     private static Lsn RecordOf(ConsoleRequest request) =>
         request.Number("lsn") is > 0 and var lsn ? new(lsn) : throw ConsoleRequest.Invalid("lsn: expected a record of the key's shard");

@@ -1,3 +1,4 @@
+using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
@@ -13,7 +14,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Node.Http;
 
 /// <summary>Reads the past of keys from the node's archive, for one request at a time.</summary>
-internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeStorage storage, int shards)
+internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeStorage storage)
 {
     /// <summary>Inside the data folder.</summary>
     public const string FolderName = "key-history";
@@ -35,14 +36,13 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
         OpenAsync(async (store, planning) =>
         {
             var (newest, total, ends) = (new PriorityQueue<ArchivedChange, (long, long)>(), 0L, planning.Catalog.KnownEnds());
-            int? only = key is null ? Databases.OnlyShardOf(database, shards) : Databases.ShardOf(database, key, shards);
             var missing = await ChangeSearch.RunAsync(
                 planning,
                 catalog => new(store, catalog, target.TestRestoreIdentities, Retries)
                 {
                     From = period.From, Through = period.Through, Ends = ends, Database = database, Deletions = key is null ? shows : null,
                 },
-                only is { } shard ? [shard] : Enumerable.Range(0, shards), key, Keep, cancellation).ConfigureAwait(false);
+                ChangeSearch.ShardsOf(planning.Catalog, database, key), key, Keep, cancellation).ConfigureAwait(false);
             var rows = newest.UnorderedItems.OrderByDescending(item => item.Priority)
                 .Select(item => KeyChangesDocument.RowOf(item.Element, key));
             return new KeyChangesDocument([.. rows], total - newest.Count, [.. missing]);
@@ -58,12 +58,15 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
     /// Restores the key's shard up to that record into a scratch folder, and visits the key if it existed. The visitors may block.
     /// Invariant: the copy gives way before the live shards run short of disk or memory.
     /// </summary>
+    /// <param name="named">The record's shard, which a move may have replaced since. Null for the one that has the key now.</param>
     public Task VisitAsync(
-        int database, byte[] key, Lsn record, RestoredKeyVisitor strings, RestoredCollectionVisitor collections,
+        int database, byte[] key, int? named, Lsn record, RestoredKeyVisitor strings, RestoredCollectionVisitor collections,
         CancellationToken cancellation) =>
         OpenAsync(async (store, planning) =>
         {
-            int shard = Databases.ShardOf(database, key, shards);
+            int shard = named ?? ArchivedMap.MapOf(planning.Catalog.History, planning.Catalog.ShardCount).ShardOf(database, key);
+            if (!ChangeSearch.ShardsOf(planning.Catalog, database, key).Contains(shard))
+                throw ConsoleRequest.Invalid("shard: expected a shard of the archive that has had the key");
             var request = RestoreRequest.AtRecord(shard, record, onlyShard: true);
             var plan = await planning.PlanAsync(request, exact: false, cancellation).ConfigureAwait(false);
             CheckRoom(plan.PlainBytes + plan.StoredBytes, Math.Min(plan.PlainBytes, MemoryBudget.OfProcess.KeyBytes));

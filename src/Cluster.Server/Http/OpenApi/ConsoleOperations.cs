@@ -11,6 +11,7 @@ internal static class ConsoleOperations
     private static readonly ApiField Cursor = Text("cursor", "The field next of the reply before.");
     private static readonly ApiField NodeName = Text("node", "A node's name or id.").Required();
     private static readonly ApiField Record = Number("lsn", "The state after this record of the key's shard.").Required();
+    private static readonly ApiField RecordShard = Number("shard", "The record's shard. The default is the one that has the key now.");
 
     public static ApiOperation? Describe(string row) => row switch
     {
@@ -30,10 +31,11 @@ internal static class ConsoleOperations
         "GET /api/archive/changes" => new(
             "findKeyChanges", "The archived changes of a key, or without one all deletions", Of<KeyChangesDocument>(), Database, Key,
             Number("seconds", "The length of the period. The default is all."), Number("until", "Its end, in seconds since 1970.")),
-        "GET /api/archive/value" => new("getPastValue", "The start of a past value", Of<ValueDocument>(), Database, Key.Required(), Record),
+        "GET /api/archive/value" => new("getPastValue", "The start of a past value", Of<ValueDocument>(),
+            Database, Key.Required(), Record, RecordShard),
         "POST /api/archive/restore-key" => new(
             "restoreKey", "Give a key a past value", Of<CommandReply>(),
-            Database, Key.Required(), Record, Flag("replace", "Also if it exists now.")),
+            Database, Key.Required(), Record, RecordShard, Flag("replace", "Also if it exists now.")),
         "POST /api/drain" => new("drainNode", "Begin to empty a node", Of<CommandReply>(), NodeName),
         "DELETE /api/drain" => new("endDrain", "Let a node serve again", Of<CommandReply>(), NodeName),
         "POST /api/transfer" => new(

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
@@ -37,12 +38,7 @@ internal sealed class RealArchive : IDisposable
         Encoding = encoding;
         Folder = Directory.CreateTempSubdirectory("restore-").FullName;
         foreach (var shard in shards)
-        {
-            _shards[shard] =
-                RestoringShard.Open(Path.Combine(Folder, $"source-{shard}"), shard, Cluster, Environment, isLasting: false, default);
-            _archived[shard] = Lsn.None;
-            _keys[shard] = [];
-        }
+            Add(shard);
     }
 
     public IObjectStore Store { get; set; }
@@ -70,6 +66,24 @@ internal sealed class RealArchive : IDisposable
     public Lsn LastOf(int shard) => _shards[shard].Last;
 
     public StorageEnvironment Environment => StorageEnvironment.ForProcess(_writers);
+
+    public void Add(int shard)
+    {
+        _shards[shard] =
+            RestoringShard.Open(Path.Combine(Folder, $"source-{shard}"), shard, Cluster, Environment, isLasting: false, default);
+        _archived[shard] = Lsn.None;
+        _keys[shard] = [];
+    }
+
+    /// <summary>The shard has no more records or uploads.</summary>
+    public void Remove(int shard)
+    {
+        _shards.Remove(shard, out var open);
+        open!.Close();
+    }
+
+    public void Mark(int shard, MovePhase phase, int move) => Appended(
+        shard, open => open.Store.AppendPut(new Term(1), Stamp(), session: default, MoveMark.Key, new MoveMark(phase, move).ToValue()));
 
     public void Put(int shard, string key, string value, long expiresAt = 0)
     {
@@ -151,13 +165,13 @@ internal sealed class RealArchive : IDisposable
         static item => item.Value.ToDictionary(static key => key.Key, static key => key.Value.Value)));
 
     /// <summary>Uploads the new records as one segment per shard, or as one shared tail.</summary>
-    public void Upload(bool asTail)
+    public void Upload(bool asTail, int? except = null)
     {
         var parts = new List<(ArchiveRange Range, byte[] File)>();
         long offset = 0;
         foreach (var (shard, open) in _shards)
         {
-            if (open.Last == _archived[shard])
+            if (open.Last == _archived[shard] || shard == except)
                 continue;
             var file = FileOf(open, _archived[shard]);
             var range = RangeScan.Read(
@@ -202,22 +216,38 @@ internal sealed class RealArchive : IDisposable
         {
             Shard = shard, First = manifest.Last, Last = manifest.Last, Marks = [new(manifest.Last, manifest.Digest)],
             Terms = manifest.Timeline, FirstTime = _stamp, LastTime = _stamp, Bytes = bytes.Length,
+            Phases = MoveMark.PhaseOf(open.Store.Find(MoveMark.Key)) is var phase && ArchivedPhase.IsPastCopy(phase)
+                ? [new(manifest.Last, _stamp, phase, 0)]
+                : [],
         };
         Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id),
             [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
         _archived[shard] = open.Last;
     }
 
-    /// <summary>Writes the cluster description and the heads.</summary>
-    public void Finish()
+    /// <summary>Writes a cluster description.</summary>
+    public string Describe(int sequence, MoveHistory? history)
     {
         var info = new ArchiveInfo
         {
-            Sequence = 1, ClusterId = Cluster, Generation = Place.Generation, ShardCount = _shards.Keys.Count(static shard => shard >= 0),
+            Sequence = sequence, ClusterId = Cluster, Generation = Place.Generation, History = history,
+            ShardCount = history?.Shards.Count ?? _shards.Keys.Count(static shard => shard >= 0),
             CreatedAt = _time, HashSlots = [new(0, 16383, 0)], Settings = new Dictionary<string, string>(),
         };
         ArchiveUpload.PutOneAsync(Store, Place.Path, info.Name, ObjectContent.FromBytes(info.Encode()), ArchiveBench.Retries).GetAwaiter()
             .GetResult();
+        return Place.Path + info.Name;
+    }
+
+    /// <summary>Writes the cluster description and the heads.</summary>
+    public void Finish()
+    {
+        Describe(sequence: 1, history: null);
+        StoreHeads();
+    }
+
+    public void StoreHeads()
+    {
         var lease = new ArchiveLeaseDocument
         {
             Node = Node, Process = Guid.Empty, Renewal = 1, DurationMs = 30_000, RenewedAt = 8,
@@ -260,7 +290,7 @@ internal sealed class RealArchive : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private Dictionary<string, string> Keys(string folder, int shard, Guid cluster, long now)
+    public Dictionary<string, string> Keys(string folder, int shard, Guid cluster, long now)
     {
         var keys = new Dictionary<string, string>();
         var open = RestoringShard.Open(folder, shard, cluster, Environment, isLasting: false, default);

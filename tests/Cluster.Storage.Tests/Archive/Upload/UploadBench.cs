@@ -28,6 +28,8 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public bool Encrypt { get; init; }
 
+    public ArchiveInfo? Info { get; init; }
+
     /// <summary>Applies to archivers started from now on.</summary>
     public AgeRecipient Recipient { get; set; } = ArchiveBench.Identity.Recipient;
 
@@ -54,6 +56,7 @@ internal sealed class UploadBench : IAsyncDisposable
             SpoolFolder = Path.Combine(_folder, folder ?? $"{_archivers.Count}", "spool"),
             Recipients = Encrypt ? [Recipient] : [],
             Retries = retries,
+            Info = Info,
         });
         _archivers.Add(archiver);
         await archiver.RenewLeaseAsync(CancellationToken.None);

@@ -10,7 +10,9 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
 {
     private static readonly string[] Names = [.. Enumerable.Range(0, 500).Select(i => $"key:{i}")];
 
-    private readonly ThreeNodes _cluster = new("cluster.shards=1", "cluster.keep-retired-shards=5s", "cluster.write-timeout=15s");
+    /// <summary>A busy machine must not cause an election, whose errors would be taken for a move's.</summary>
+    private readonly ThreeNodes _cluster =
+        new("cluster.shards=1", "cluster.keep-retired-shards=5s", "cluster.election-timeout=4s", "cluster.write-timeout=15s");
 
     public async Task InitializeAsync()
     {

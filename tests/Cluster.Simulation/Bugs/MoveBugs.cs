@@ -55,8 +55,8 @@ internal sealed class MoveBugs(SeamBug bug)
                 }
 
                 break;
-            case (SeamBug.WatchOfParentPasses, CommandBatch { Count: > 0 } batch)
-                when gate.BornIn > 0 && batch[0].Kind == CommandKind.Transaction:
+            case (SeamBug.WatchOfParentPasses, CommandBatch batch)
+                when gate.BornIn > 0 && IsWhole(batch, CommandKind.Transaction) && new TransactionReader(batch.Value(0)).NextWatch():
                 var watch = Writable(batch.Value(0))[(TransactionReader.HeaderBytes + sizeof(int))..];
                 BinaryPrimitives.WriteInt64LittleEndian(watch, BinaryPrimitives.ReadInt64LittleEndian(watch) | gate.WatchTag);
                 break;
@@ -96,8 +96,11 @@ internal sealed class MoveBugs(SeamBug bug)
     private static Span<byte> Writable(ReadOnlySpan<byte> bytes) =>
         MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(bytes), bytes.Length);
 
-    private static MoveRequest? RequestIn(CommandBatch batch) =>
-        batch.Count > 0 && batch[0].Kind == CommandKind.Move ? MoveRequest.Of(batch) : null;
+    private static MoveRequest? RequestIn(CommandBatch batch) => IsWhole(batch, CommandKind.Move) ? MoveRequest.Of(batch) : null;
+
+    /// <summary>A large batch arrives in parts.</summary>
+    private static bool IsWhole(CommandBatch batch, CommandKind first) =>
+        batch.Count > 0 && batch[0].Kind == first && batch[0].ValueOffset + batch[0].ValueLength <= batch.Arguments.Length;
 
     private MoveGate? GateOf(SimulatedReplica replica) =>
         Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;

@@ -53,7 +53,7 @@ internal sealed class PlacementDriver(
         _isStoredAlone = placement.IsStoredAlone;
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
-        if (!_nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
+        if (!_nodes.IsEmpty && !nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
         (_nodes, DueAt, _leftInTerm) = (nodes, now, null);
     }
 

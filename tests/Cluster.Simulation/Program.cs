@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Runs;
+using Cluster.Simulation.Scale;
 using Cluster.Simulation.World;
 
 const string Usage = """
@@ -13,6 +14,8 @@ const string Usage = """
       --seed N [--messages yes] [RUN OPTIONS]
     The first seed that finds each planted bug:
       --planted SEEDS [--bug NAME] [--report FILE]
+    Traffic and times of a large cluster:
+      --nodes N [--shards 1000]
     Run options:
       [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
       [--bug NAME]
@@ -27,6 +30,12 @@ try
 {
     if (args.Length % 2 != 0 || !arguments.Keys.All(name => name.StartsWith('-') && Usage.Split(' ', '[').Contains(name)))
         throw new FormatException("unknown or incomplete argument");
+    if (arguments.ContainsKey("--nodes"))
+    {
+        ScaleRun.Measure((int)Number("--nodes", 0), (int)Number("--shards", 1000), Console.WriteLine);
+        return 0;
+    }
+
     return (arguments.ContainsKey("--seed") ? RunOne() : arguments.ContainsKey("--planted") ? Hunt() : RunMany()) ? 0 : 1;
 }
 catch (Exception invalid) when (invalid is FormatException or ArgumentException)

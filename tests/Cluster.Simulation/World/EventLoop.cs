@@ -10,11 +10,11 @@ internal abstract class SimulationEvent
 /// Runs events in order of virtual time, and in order of scheduling at equal times. The queue is a 4-ary heap of plain numbers, so an
 /// entry needs one comparison and no write barrier.
 /// </summary>
-internal sealed class EventLoop
+internal sealed class EventLoop(long eventsMax = 5_000_000)
 {
     private struct Entry
     {
-        /// <summary>The time, with the scheduling order in the low <see cref="OrderBits"/>.</summary>
+        /// <summary>The time, with the scheduling order in the low <see cref="_orderBits"/>.</summary>
         public long Key;
 
         /// <summary>The index of the event.</summary>
@@ -26,10 +26,8 @@ internal sealed class EventLoop
         public override void Run() => action();
     }
 
-    private const long EventsMax = 5_000_000;
-
-    /// <summary>Holds three times EventsMax. The remaining bits hold six days.</summary>
-    private const int OrderBits = 24;
+    /// <summary>Holds three times the most events. By default the remaining bits hold six days.</summary>
+    private readonly int _orderBits = (int)long.Log2(3 * eventsMax) + 1;
 
     private Entry[] _heap = new Entry[1024];
     private SimulationEvent?[] _events = new SimulationEvent?[1024];
@@ -46,12 +44,12 @@ internal sealed class EventLoop
     {
         if (_count == _heap.Length)
             Grow();
-        if (_order >> OrderBits != 0)
+        if (_order >> _orderBits != 0)
             throw new InvalidOperationException($"more than {_order} events were planned: something goes round in circles");
         // Without a free slot, exactly the first _count slots are in use.
         int slot = _freeCount > 0 ? _freeSlots[--_freeCount] : _count;
         _events[slot] = what;
-        long key = (Now + Math.Max(0, delay)) << OrderBits | _order++;
+        long key = (Now + Math.Max(0, delay)) << _orderBits | _order++;
         Entry[] heap = _heap;
         int at = _count++;
         while (at > 0)
@@ -70,9 +68,9 @@ internal sealed class EventLoop
 
     public bool RunNext(long until)
     {
-        if (Executed > EventsMax)
-            throw new InvalidOperationException($"more than {EventsMax} events: something goes round in circles");
-        if (_count == 0 || _heap[0].Key >> OrderBits > until)
+        if (Executed > eventsMax)
+            throw new InvalidOperationException($"more than {eventsMax} events: something goes round in circles");
+        if (_count == 0 || _heap[0].Key >> _orderBits > until)
         {
             Now = Math.Max(Now, until);
             return false;
@@ -83,7 +81,7 @@ internal sealed class EventLoop
         SimulationEvent what = _events[first.Slot]!;
         _events[first.Slot] = null;
         _freeSlots[_freeCount++] = first.Slot;
-        Now = first.Key >> OrderBits;
+        Now = first.Key >> _orderBits;
         Executed++;
         what.Run();
         return true;

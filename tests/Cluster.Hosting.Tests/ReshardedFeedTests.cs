@@ -31,6 +31,19 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_subscription_on_a_replica_follows_a_move()
+    {
+        await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(_node.SeedAddress));
+        await second.WaitUntilReplicatedAsync(_deadline.Token);
+        Task<List<ChangeBatch>>[] live = [ReadToEndAsync(), ReadToEndAsync(node: second)];
+        await _node.CallAsync("SET a 1");
+        await _node.ReshardAsync("1");
+        await _node.CallAsync("SET end 1");
+        Assert.All(await Task.WhenAll(live), batches => Assert.Equal(["a=1", "end=1"], TextOf(batches)));
+        await Task.WhenAll(_node.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
+    }
+
+    [Fact]
     public async Task A_subscription_gets_each_change_once_and_in_its_key_s_order_live_and_afterwards()
     {
         var live = ReadToEndAsync();
@@ -154,10 +167,10 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}");
 
     /// <summary>Until the key "end" changes.</summary>
-    private async Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit")
+    private async Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null)
     {
         var batches = new List<ChangeBatch>();
-        await foreach (var batch in _node.Changes(slot).ReadAsync(cancellationToken: _deadline.Token))
+        await foreach (var batch in (node ?? _node).Changes(slot).ReadAsync(cancellationToken: _deadline.Token))
         {
             batches.Add(batch);
             if (batch.Changes.Any(change => change.Key.Span.SequenceEqual("end"u8))) break;

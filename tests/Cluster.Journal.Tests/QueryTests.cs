@@ -30,21 +30,24 @@ public class QueryTests(SharedNode shared)
         }
     }
 
-    [Fact]
-    public async Task Writers_a_live_query_and_its_offsets_go_on_while_the_shards_change()
+    [Theory]
+    [InlineData(1, "forward")]
+    [InlineData(3, "redirect")]
+    public async Task Writers_a_live_query_and_its_offsets_go_on_while_the_shards_change(int count, string routing)
     {
-        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
-        await using var app = new Application([node.Endpoint]);
+        await using var nodes = await ClusterNodes.StartAsync(count, options =>
+            (options.Settings["cluster.shards"], options.Settings["cluster.routing"]) = ("1", routing));
+        await using var app = new Application(nodes.Select(node => node.Endpoint));
         var live = app.ListAsync(app.Queries.EventsByTag("t").TakeWhile(one => one.Event is not "end#t"));
         var moves = Task.Run(async () =>
         {
-            foreach (string goal in (string[])["2", "5", "3"]) await node.ReshardAsync(goal);
+            foreach (string goal in (string[])["2", "5", "3"]) await nodes[0].ReshardAsync(goal);
         });
         int[] counts = await Task.WhenAll(Enumerable.Range(0, 8).Select(async id =>
         {
-            var (actor, count) = (await app.RecoverAsync($"id-{id}"), 0);
-            for (; !moves.IsCompleted; count++) Assert.True(await actor.PersistAsync("x#t"));
-            return count;
+            var (actor, events) = (await app.RecoverAsync($"id-{id}"), 0);
+            for (; !moves.IsCompleted; events++) Assert.True(await actor.PersistAsync("x#t"));
+            return events;
         }));
         await moves;
         await app.PersistAsync("last", "end#t");

@@ -57,9 +57,6 @@ public interface IStagedKeys
     /// <summary>Leaves the pages of a collection alone.</summary>
     void Delete(ReadOnlySpan<byte> key);
 
-    /// <summary>The shards that serve.</summary>
-    int Shards { get; }
-
     /// <summary>The keys of this shard.</summary>
     KeyRange Range { get; }
 

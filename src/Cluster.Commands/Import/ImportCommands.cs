@@ -37,7 +37,7 @@ internal static class ImportCommands
     public static readonly DataCommand[] All =
     [
         new("import.claim", 3, Write | Removes | Alone, OneKey, "key token", "Makes a shard refuse all earlier importers.", Claim),
-        new("import.pin", 4, Write | Removes | Alone, OneKey, "key token 1|0", "Forbids or allows resharding of a shard.", SetPin),
+        new("import.pin", 4, Write | Removes | Alone, OneKey, "key token pinned", "Forbids or allows resharding of a shard.", SetPin),
         new("import.state", 3, ReadOnly | Alone, OneKey, "key cell", "Returns how far an import has come in a shard.", State),
         new("import.apply", -FirstStep, Write | Alone, OneKey, "key token cell previous number note [step ...]",
             "Runs a batch of an import exactly once.", Apply),

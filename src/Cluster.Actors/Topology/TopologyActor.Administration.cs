@@ -33,7 +33,7 @@ public sealed partial class TopologyActor
         /// <summary>The leader's last retryable reply, if any.</summary>
         public string? Waits { get; set; }
 
-        /// <summary>Only a wish for a move has to pass the <see cref="MoveGate"/>.</summary>
+        /// <summary>Only a wish for a move has to pass the <see cref="MoveAdmission"/>.</summary>
         public bool IsAdmitted { get; set; } = order.Wish is null;
     }
 
@@ -90,7 +90,7 @@ public sealed partial class TopologyActor
     /// <summary>Returns false if the request is answered, or waits for reports.</summary>
     private bool Admit(PendingAdminRequest given, long now)
     {
-        var (error, preview) = MoveGate.Judge(_node, _content, given.Order, now);
+        var (error, preview) = MoveAdmission.Judge(_node, _content, given.Order, now);
         given.Waits = error.StartsWith("TRYAGAIN", StringComparison.Ordinal) ? error : null;
         if (given.Waits is not null) return false;
         if (error.Length == 0 && given.Order.Verb == AdminOperation.BeginMove) return given.IsAdmitted = true;

@@ -142,10 +142,11 @@ internal sealed class ReshardVerb
         }
 
         // A node that has replied knows of the move, but the next one may not. A dry run tells whether one was needed.
+        string[] dryRun = ["CLUSTER", "RESHARD", .. words, "DRYRUN"];
         if (!cancels && (await StatusAsync(nodes, cancellation).ConfigureAwait(false)).Newest.Move < move
-            && await nodes.CallAsync(["CLUSTER", "RESHARD", .. words, "DRYRUN"], cancellation).ConfigureAwait(false) is MoveGate.Unneeded)
+            && await nodes.CallAsync(dryRun, cancellation).ConfigureAwait(false) is MoveAdmission.Unneeded)
         {
-            output.WriteLine(MoveGate.Unneeded.TrimEnd());
+            output.WriteLine(MoveAdmission.Unneeded.TrimEnd());
             return ExitCode.Ok;
         }
 

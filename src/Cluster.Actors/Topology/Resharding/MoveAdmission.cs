@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Topology;
 
 /// <summary>Judges a wish by the nodes' reports, on the node that an operator asks. Only its topology actor may call it.</summary>
-internal static class MoveGate
+internal static class MoveAdmission
 {
     public const string Unneeded = "nothing moves: the shards have those keys already\r\n";
 

@@ -75,13 +75,13 @@ const alarms = ({ alarms, health }) => alarms.length > 0 && h('ul', { class: `al
   alarms.map(({ text, remedy }) => h('li', '', h('strong', '', prose(text)), h('p', '', prose(remedy)))));
 
 /** @param {Overview} overview */
-const move = ({ move }) => move && card('Resharding', badge(move.state, move.reason ? 'warn' : ''), h('div', 'move', facts([
+const move = ({ move }) => move && card('Resharding', badge(move.state, move.reason ? 'warn' : ''), facts([
   ['Move', move.move],
   ['From', counted(move.parents.length, 'shard')],
   ['Into', counted(move.children.length, 'shard')],
   ['Copied', [`${bytes(move.copiedBytes)} of ${bytes(move.totalBytes)}`, bar(move.copiedBytes / move.totalBytes)]],
   ['Limit', move.bytesPerSecond ? `${bytes(move.bytesPerSecond)}/s` : 'none'],
-]), h('p', 'muted', move.reason ? capital(move.reason) : prose('Until it is sealed, `cluster reshard --cancel` ends it.'))));
+]), h('p', 'muted move', move.reason ? capital(move.reason) : prose('Until it is sealed, `cluster reshard --cancel` ends it.')));
 
 /** @param {Overview} overview */
 const advice = ({ advice }) => advice && h('ul', { class: 'alarms', 'aria-label': 'Advice' },

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Threading.Channels;
 using Cluster.Node.CommandLine;
+using Cluster.Node.Http;
 using Cluster.Node.Tests.Processes;
 using Xunit;
 
@@ -56,6 +57,29 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Equal("+OK", await client.CallAsync("CLUSTER RESHARD CANCEL"));
         Assert.Equal(1, await slow.WaitAsync(Patience));
         Assert.StartsWith("move 1 was cancelled", await lines.ReadAllAsync().LastAsync());
+    }
+
+    [Fact]
+    public async Task Retired_shards_are_dropped_also_after_a_restart()
+    {
+        using (var before = NodeProcess.StartNode(_folder.Path))
+        {
+            Assert.Contains("retired", await RunAsync(0, (await before.ReadyAsync()).Resp, "1"));
+            before.Terminate();
+            await before.ExitCodeAsync();
+        }
+
+        using var node = NodeProcess.StartNode(_folder.Path, "cluster.keep-retired-shards=0");
+        var ready = await node.ReadyAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        TopologyDocument? topology = null;
+        while (topology?.Shards is not [{ Shard: 3, Life: "serving" }])
+        {
+            topology = await AdminClient.AskAsync<TopologyDocument>(
+                new Uri($"http://{ready.Http}"), HttpMethod.Get, $"/api/topology?after={topology?.Epoch ?? 0}", Patience, patience.Token);
+        }
+
+        Assert.Contains("shard 0 does not serve", await RunAsync(2, ready.Resp, "--split 0"));
     }
 
     [Fact]

@@ -32,7 +32,9 @@ internal static class Moves
             while (!Regex.IsMatch(status = await StatusAsync(node), $"^move={move} state=(finished|cancelled)"))
             {
                 await Poll.UntilAsync(
-                    $"move {move} goes on", async () => await StatusAsync(node) is var now && Head(now) == Head(status) ? now : null);
+                    $"move {move} goes on",
+                    async () => await StatusAsync(node) is var now && Head(now) == Head(status) ? now : null,
+                    Poll.Seldom);
             }
         }
 
@@ -48,9 +50,16 @@ internal static class Moves
 
     private static string Head(string status) => status.Split('\n')[0];
 
+    /// <summary>The node may be restarting.</summary>
     private static async Task<string> StatusAsync(Member node)
     {
-        using var client = node.Connect();
-        return (await client.AnswerAsync("CLUSTER", "RESHARD", "STATUS")).Text;
+        Reply status = default;
+        await Poll.UntilAsync($"{node.Name} tells the status", async () =>
+        {
+            using var client = node.Connect();
+            status = await client.CallAsync("CLUSTER", "RESHARD", "STATUS");
+            return status.Kind == ReplyKind.Error ? status.Text : null;
+        }, Poll.Seldom);
+        return status.Text;
     }
 }

@@ -137,8 +137,10 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 
     private async Task WriteThroughAsync(LibrarySession session, Task steps)
     {
-        // One call waits only for a limited time.
-        while (!steps.IsCompleted) Note(await session.WriteThroughAsync(Task.WhenAny(steps, Task.Delay(Poll.Patience / 3))));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        int batches = 0, failed = 0;
+        for (; await timer.WaitForNextTickAsync() && !steps.IsCompleted; batches++) failed += await session.WriteAsync(12) ? 0 : 1;
+        Note($"{session.Name}: {failed} of {batches} batches had an error; afterwards {await session.WriteThroughAsync(steps)}");
     }
 
     private async Task GrowAndShrinkAsync(GrowingCluster cluster)

@@ -47,11 +47,11 @@ internal static class BugHunt
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
             (_, SeamBug.ReadAfterSeal) => options with { Reads = ReadMode.Lease },
             (_, SeamBug.OwnersCollide or SeamBug.PendingRecordCopied) => options with { Shards = 2 },
+            (_, SeamBug.MarkersDropped) => options with { HasSmallPages = true },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },
             (_, SeamBug.OldGenerationAccepted) => options with { Recovers = true },
             (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },
-            (_, SeamBug.TransferSkipsPendingReplies or SeamBug.DeposedDriverAccepted) =>
-                options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
+            (_, SeamBug.TransferSkipsPendingReplies) => options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
             (_, SeamBug.ReorderedReadReturned) => options with { Scenario = Scenario.LossyLinks, FaultMicros = 5_000_000 },
             _ => options,
         };

@@ -60,8 +60,11 @@ internal sealed class MoveBugs(SeamBug bug)
                 var watch = Writable(batch.Value(0))[(TransactionReader.HeaderBytes + sizeof(int))..];
                 BinaryPrimitives.WriteInt64LittleEndian(watch, BinaryPrimitives.ReadInt64LittleEndian(watch) | gate.WatchTag);
                 break;
-            case (SeamBug.MarkersDropped or SeamBug.OwnersCollide, MoveRead { Request: not null } read):
-                EditCopy(Writable(PrivateState.BodyOf(read).Span));
+            case (SeamBug.MarkersDropped, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Filling } request:
+                DropMarkers(request.Body.Span);
+                break;
+            case (SeamBug.OwnersCollide, MoveRead { Request: not null } read):
+                KeepOwners(read.Body.Span);
                 break;
             case (SeamBug.PendingRecordCopied, MoveRead { Request.Step: MoveStep.ReadLog } read):
                 for (var lsn = new Lsn(read.Through).Next; lsn <= replica.Checker.Log.Last.Lsn; lsn = lsn.Next)
@@ -105,18 +108,26 @@ internal sealed class MoveBugs(SeamBug bug)
     private MoveGate? GateOf(SimulatedReplica replica) =>
         Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;
 
-    /// <summary>A marker gets an owner without a head. Or every owner looks as if an earlier move had made it unique.</summary>
-    private void EditCopy(Span<byte> groups)
+    /// <summary>Each marker gets an owner that has no pages.</summary>
+    private static void DropMarkers(ReadOnlySpan<byte> operations)
+    {
+        for (; KeyOperationView.TryParse(operations, out var one); operations = operations[one.Length..])
+        {
+            if (PageKey.IsMarker(one.Key) && !one.Value.IsEmpty)
+                Writable(one.Key)[15] = Writable(one.Value)[7] = 1;
+        }
+    }
+
+    /// <summary>Every owner looks as if an earlier move had made it unique.</summary>
+    private static void KeepOwners(ReadOnlySpan<byte> groups)
     {
         while (groups.Length > sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(groups) is >= 0 and var length)
         {
             for (var rest = groups.Slice(sizeof(int), length); KeyOperationView.TryParse(rest, out var one); rest = rest[one.Length..])
             {
-                if (bug == SeamBug.MarkersDropped && PageKey.IsMarker(one.Key))
-                    Writable(one.Key)[15] = 1;
-                else if (bug == SeamBug.OwnersCollide && PageKey.Is(one.Key) && PageOwner.Read(one.Key[8..]).Lsn > 0)
+                if (PageKey.Is(one.Key) && PageOwner.Read(one.Key[8..]).Lsn > 0)
                     Writable(one.Key)[19] = 0x80;
-                else if (bug == SeamBug.OwnersCollide && KeyTags.HasPages(one.Tag))
+                else if (KeyTags.HasPages(one.Tag))
                     Writable(one.Value)[13] = 0x80;
             }
 

@@ -140,7 +140,7 @@ internal enum SeamBug : byte
     /// <summary>Moves: a child takes the part of a deposed driver.</summary>
     DeposedDriverAccepted,
 
-    /// <summary>Moves: the replay drops garbage markers.</summary>
+    /// <summary>Moves: a child does not get the garbage markers.</summary>
     MarkersDropped,
 
     /// <summary>M33: a child sweeps expired keys during the copy.</summary>

@@ -16,6 +16,15 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     private readonly NodeLog _log = new("commands");
     private readonly List<(long Sent, long Acknowledged)> _writes = [];
 
+    /// <summary>What the survivor's folder knows of a move from two shards to three.</summary>
+    public enum Survives
+    {
+        Copying,
+        OpenChildren,
+        Finished,
+        OnlyParents,
+    }
+
     private static long Now => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     private string Url => Path.Combine(_folder.Path, "archive");
@@ -72,9 +81,11 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_survivor_of_an_unsafe_recovery_during_or_after_a_move_has_all_keys_and_can_move_them(bool isFinished)
+    [InlineData(Survives.Copying, "move 1 is undone")]
+    [InlineData(Survives.OpenChildren, "move 1 is finished")]
+    [InlineData(Survives.Finished, "its keys are in the shards of move 1")]
+    [InlineData(Survives.OnlyParents, "move 1 is undone")]
+    public async Task The_survivor_of_an_unsafe_recovery_during_or_after_a_move_has_all_keys_and_can_move_them(Survives state, string text)
     {
         using var cluster = new ThreeNodes("cluster.shards=2");
         var survivor = cluster.All[0];
@@ -82,20 +93,10 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            using (var client = survivor.Connect())
-            {
-                Assert.True((await client.AnswerAsync("CLUSTER", "POLICY", "all")).IsOk);
-                await WriteAsync(client, () => _writes.Count < Keys);
-                if (isFinished) await ReshardAsync(survivor, "3");
-                else Assert.True((await client.AnswerAsync("CLUSTER", "RESHARD", "3", "RATE", "1KiB")).IsOk);
-                await Poll.UntilAsync("the survivor has the children", () => Directory.Exists(Path.Combine(survivor.Folder, "shard-4")));
-                await WriteAsync(client, () => _writes.Count < 2 * Keys);
-            }
-
-            await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+            await MoveAndKillAsync(cluster, state);
             string plan = await RunAsync("unsafe-recover", "--data", survivor.Folder, "--give-up", "node-2,node-3", "--accept-loss");
             output.WriteLine(plan);
-            Assert.Contains(isFinished ? "its keys are in the shards of move 1" : "move 1 is undone", plan, StringComparison.Ordinal);
+            Assert.Contains(text, plan, StringComparison.Ordinal);
             await RunAsync("verify", "--data", survivor.Folder);
             await survivor.StartAsync();
             await CompareAsync(survivor, Now);
@@ -123,6 +124,29 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     private string[] Follow(string folder) => ["follow", "--from", Url, "--to", folder, "--once"];
 
     private Task<string> ReshardAsync(Member node, string count) => RunAsync("reshard", count, "--at", $"127.0.0.1:{node.RespPort}");
+
+    private async Task MoveAndKillAsync(ThreeNodes cluster, Survives state)
+    {
+        var survivor = cluster.All[0];
+        string topology = Path.Combine(survivor.Folder, "bootstrap.state");
+        string[] children = [.. Enumerable.Range(2, 3).Select(shard => Path.Combine(survivor.Folder, $"shard-{shard:d4}"))];
+        using var client = survivor.Connect();
+        Assert.True((await client.AnswerAsync("CLUSTER", "POLICY", "all")).IsOk);
+        await WriteAsync(client, () => _writes.Count < Keys);
+
+        // At the slow rate, this value keeps the move from its end.
+        foreach (string[] command in (string[][])[["SELECT", "1"], ["SET", "large", new string('x', 400_000)], ["SELECT", "0"]])
+            Assert.True((await client.AnswerAsync(command)).IsOk);
+        Assert.True((await client.AnswerAsync("CLUSTER", "RESHARD", "3", "RATE", state == Survives.Copying ? "1KiB" : "100KiB")).IsOk);
+        await Poll.UntilAsync("the survivor has the children", () => children.All(Directory.Exists));
+        byte[] moving = await File.ReadAllBytesAsync(topology);
+        if (state != Survives.Copying) await Resharding.Moves.FinishAsync(cluster, move: 1);
+        if (state != Survives.OnlyParents) await WriteAsync(client, () => _writes.Count < 2 * Keys);
+        await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+        if (state == Survives.OpenChildren) await File.WriteAllBytesAsync(topology, moving);
+        if (state != Survives.OnlyParents) return;
+        foreach (string child in children) Directory.Delete(child, recursive: true);
+    }
 
     private async Task WriteAsync(RespClient client, Func<bool> goesOn)
     {

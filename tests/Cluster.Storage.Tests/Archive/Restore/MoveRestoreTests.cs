@@ -2,9 +2,11 @@ using System.Text;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Retention;
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Tests.Archive.Layout;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Restore;
@@ -28,6 +30,29 @@ public sealed class MoveRestoreTests
         Assert.True(window.From <= archive.Moments[0].Time);
         Assert.Equal(archive.Real.Now, window.Through);
         Assert.Empty((await VerifyAsync(archive)).Findings);
+    }
+
+    /// <summary>The fixture is never changed. CLUSTER_WRITE_GOLDEN_MOVE names a folder for a new one.</summary>
+    [Fact]
+    public async Task An_archive_with_a_map_of_version_2_verifies_and_restores_on_both_sides_of_its_move()
+    {
+        using var archive = new MovingArchive();
+        archive.Move(2);
+        archive.Upload();
+        if (Environment.GetEnvironmentVariable("CLUSTER_WRITE_GOLDEN_MOVE") is { Length: > 0 } folder)
+        {
+            foreach (var (name, bytes) in ((MemoryObjectStore)archive.Real.Store).Objects)
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(folder, name))!);
+                await File.WriteAllBytesAsync(Path.Combine(folder, name), bytes);
+            }
+        }
+
+        await using var store = StoreAddress.Parse(ArchiveSamples.Fixture("archive-v2-move")).OpenForReading(ArchiveBench.Retries);
+        archive.Real.Store = store;
+        Assert.Empty((await VerifyAsync(archive)).Findings);
+        Assert.Equal(archive.Moments[0].Keys, await archive.RestoreAsync(RestoreRequest.AtTime(archive.Moments[0].Time)));
+        Assert.Equal(archive.Model, await archive.RestoreAsync(RestoreRequest.Latest));
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public class JournalCommandTests
     public void A_partition_of_another_shard_is_refused(string command)
     {
         _keys.Shards = 2;
-        Assert.StartsWith("-CROSSSLOT", _keys.Run(command));
+        Assert.StartsWith("CROSSSLOT", Assert.Throws<CommandLimitException>(() => _keys.Run(command)).Message);
         Assert.Empty(_keys.Stored);
     }
 

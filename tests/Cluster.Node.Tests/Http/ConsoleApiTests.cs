@@ -45,7 +45,7 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
 
         public void WaitForArchive(int database)
         {
-            var (backend, shard) = (_host.Backend!, Databases.OnlyShardOf(database, 3)!.Value);
+            var (backend, shard) = (_host.Backend!, ShardMap.Initial(3).OnlyShardOf(database)!.Value);
             long end = backend.Directory[shard].AppendedLsn;
             Assert.True(SpinWait.SpinUntil(
                 () => backend.Archive!.Report.Shards.Any(one => one.Shard == shard && one.Archived.Value >= end),

@@ -122,7 +122,7 @@ internal enum SeamBug : byte
     /// <summary>Moves: a write with an unknown outcome is rerouted.</summary>
     UnknownWriteRerouted,
 
-    /// <summary>Moves: a connection resubmits deferred commands while earlier ones are in flight.</summary>
+    /// <summary>Moves: a connection sends new commands to the children while earlier ones are on their way to the parent.</summary>
     RerouteOvertakes,
 
     /// <summary>M31: a paused shard goes on serving until its seal is committed.</summary>

@@ -118,6 +118,8 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         if (!isMoved && !connection.HasDeferred)
             return false;
         batch.Shard = shard;
+        if (isMoved && world.Options.SeamBug == SeamBug.RerouteOvertakes)
+            return connection.Process.Router.Resubmit(shard, batch);
         batch.DeferFrom(0);
         IsComplete = true;
         connection.Advance();

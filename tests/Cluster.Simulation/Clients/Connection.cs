@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 
@@ -38,7 +37,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
                 continue;
             }
 
-            if (world.Options.SeamBug != SeamBug.RerouteOvertakes && !Pipeline.All(static batch => batch.IsComplete))
+            if (!Pipeline.All(static batch => batch.IsComplete))
                 return;
             var order = new DeferralOrder();
             foreach (var batch in Pipeline.Where(static batch => batch.IsComplete))

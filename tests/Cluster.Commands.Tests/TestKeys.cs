@@ -161,8 +161,6 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     public int Shards { get; set; } = 1;
 
-    public KeyRange Range => KeyRange.Initial(Shard, Shards);
-
     public int Shard => 0;
 
     public int Database { get; set; }

@@ -57,8 +57,11 @@ public interface IStagedKeys
     /// <summary>Leaves the pages of a collection alone.</summary>
     void Delete(ReadOnlySpan<byte> key);
 
+    /// <summary>The shards of the cluster.</summary>
+    int Shards { get; }
+
     /// <summary>The keys of this shard.</summary>
-    KeyRange Range { get; }
+    KeyRange Range => KeyRange.Initial(Shard, Shards);
 
     /// <summary>The number of this shard.</summary>
     int Shard { get; }

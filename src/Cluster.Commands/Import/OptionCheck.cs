@@ -39,8 +39,8 @@ internal sealed class OptionCheck
         public long TimeOfDay => 1_000_000;
         public long ClusterTime => TimeOfDay;
         public Random Random { get; } = new(0);
+        public int Shards => 1;
         public int Shard => 0;
-        public KeyRange Range => KeyRange.All;
         public int Database { get; set; }
 
         public long ToTimeOfDay(long clusterTime) => clusterTime;

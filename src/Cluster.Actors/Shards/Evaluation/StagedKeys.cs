@@ -74,6 +74,8 @@ internal sealed partial class StagedKeys : IStagedKeys
     /// <summary>Null outside a cluster.</summary>
     public ShardRouter? Router { get; set; }
 
+    public int Shards => Router?.Map.Serving.Length ?? 1;
+
     public KeyRange Range => Router is null || Shard == ShardId.Meta ? KeyRange.All : Router.Map[Shard].Keys;
 
     public int Database

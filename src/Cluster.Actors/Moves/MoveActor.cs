@@ -70,7 +70,7 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         async Task RunAsync()
         {
             string? cancellation = await driver.RunAsync().ConfigureAwait(false);
-            if (cancellation is null) shards.Router.Adopt(first.Map.Finished);
+            if (cancellation is null) shards.Router.NoteSealed(first.Map.Parents[0]);
             else _log.Warning("move {Move} is cancelled: {Cause}", first.Map.Moves, cancellation);
             await client.SendAsync(ShardId.Meta, batch =>
             {

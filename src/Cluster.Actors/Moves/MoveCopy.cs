@@ -96,20 +96,27 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         await CatchUpAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Until each parent has had less than one reply to give. A parent holds its writers while it has many.</summary>
+    /// <summary>Up to each parent's present commit. A parent holds its writers while the replay is several replies behind.</summary>
     private async Task CatchUpAsync()
     {
         foreach (int parent in map.Parents)
-            while (await ReplayAsync(parent).ConfigureAwait(false)) await WriteAsync().ConfigureAwait(false);
+        {
+            for (long commit = await ReplayAsync(parent).ConfigureAwait(false); _replayed[parent] < commit;)
+            {
+                await WriteAsync().ConfigureAwait(false);
+                await ReplayAsync(parent).ConfigureAwait(false);
+            }
+        }
+
         await WriteAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Returns whether the reply was full.</summary>
-    private async Task<bool> ReplayAsync(int parent)
+    /// <summary>Returns the parent's commit.</summary>
+    private async Task<long> ReplayAsync(int parent)
     {
         var read = await ReadLogAsync(parent).ConfigureAwait(false);
         Take(parent, read);
-        return read.Body.Length >= settings.PartBytes;
+        return read.Lsn;
     }
 
     private Task<MoveReply> ReadLogAsync(int parent) =>

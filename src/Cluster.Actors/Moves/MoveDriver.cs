@@ -23,15 +23,18 @@ internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpa
 /// <param name="layout">The newest one of this move. Thread-safe.</param>
 internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, IShardJournal journal)
 {
+    private const int AttemptsMax = 8;
+
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromMilliseconds(200);
 
-    public static string Objecting(string what) => $"{what}, and would get an error after the move: give such keys a common {{tag}}, "
-        + "or use --force";
+    public static string Objecting(string what) =>
+        $"{what}, and would get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()
     {
         string reason = "it was cancelled before its driver changed";
+        int attempts = 1;
         var first = await MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
         while (first.Mark is { Phase: MovePhase.Moving or MovePhase.Paused } begun && begun.Move == map.Moves)
         {
@@ -39,6 +42,10 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
             try
             {
                 await new MoveCopy(client, map, layout, settings, begun with { Phase = MovePhase.Moving }).RunAsync().ConfigureAwait(false);
+            }
+            catch (CopyBrokenException broken) when (attempts++ >= AttemptsMax)
+            {
+                (next, reason) = (begun with { Phase = MovePhase.Open }, $"its copy has broken {AttemptsMax} times: {broken.Message}");
             }
             catch (CopyBrokenException broken)
             {

@@ -113,7 +113,7 @@ internal static class GenericCommands
         var keys = call.Keys.Staged;
         if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
         return keys.Range.Owns(database, call[index])
-            || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or cluster.shards = 1"u8);
+            || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join"u8);
     }
 
     private static bool TryDatabase(ref CommandCall call, int index, out int database)
@@ -135,7 +135,7 @@ internal static class GenericCommands
         else if (!StrictInteger.TryParse(call[2], out long second) || second != (int)second) call.Fail("ERR invalid second DB index"u8);
         else if (!Exists(call.Keys, first) || !Exists(call.Keys, second)) call.Fail(NoSuchDatabase);
         else if (first != second && !(IsWhole(first) && IsWhole(second)))
-            call.Fail("CROSSSLOT both databases must be whole in the command's shard: database 0 is so only with cluster.shards = 1"u8);
+            call.Fail("CROSSSLOT both databases must be whole in the command's shard: see cluster reshard --join"u8);
         else
         {
             if (first != second) keys.SwapDatabases((int)first, (int)second);

@@ -43,7 +43,7 @@ public static class WholeShardCommands
 
     private static bool TryOnlyShard(ref CommandCall call) => call.Keys.Staged.Range == KeyRange.All
         || (!call.Is(0, "FLUSHALL"u8) && call.Keys.Staged.Range.HasWhole(call.Keys.Staged.Database))
-        || call.Fail($"ERR '{call.Name}' concerns all shards: a script can call it only with cluster.shards = 1");
+        || call.Fail($"ERR '{call.Name}' concerns all shards: a script can call it only in a whole database, and FLUSHALL with one shard");
 
     private static void Count(ref CommandCall call)
     {

@@ -39,6 +39,10 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
     public bool Overlaps(KeyRange other, int database) =>
         Math.Max(SlotsOf(database).First, other.SlotsOf(database).First) <= Math.Min(SlotsOf(database).Last, other.SlotsOf(database).Last);
 
+    /// <summary>Whether it has all that the other has of this database.</summary>
+    public bool Contains(KeyRange other, int database) =>
+        !other.Has(database) || (Owns(database, other.SlotsOf(database).First) && Owns(database, other.SlotsOf(database).Last));
+
     public bool Overlaps(KeyRange other)
     {
         for (int database = 0; database < Databases.Count; database++)

@@ -42,12 +42,15 @@ internal sealed class ExactLoad : IAsyncDisposable
         _stop.Dispose();
     }
 
+    /// <summary>Without an expectation, any bulk string fits.</summary>
+    private static bool Fits(Reply reply, string? expected) => expected is null ? reply.Kind == ReplyKind.Bulk : expected == TextOf(reply);
+
     private static string TextOf(Reply reply) => reply.Items is { } items ? string.Join(',', items.Select(TextOf))
         : reply.Kind == ReplyKind.Nil ? "0"
         : reply.Text;
 
     /// <summary>Adds commands, each with its reply. A counter at 0 does not exist.</summary>
-    private static void Plan(List<(string[] Command, string Reply)> steps, Random random, Dictionary<string, int> counts, string prefix)
+    private static void Plan(List<(string[] Command, string? Reply)> steps, Random random, Dictionary<string, int> counts, string prefix)
     {
         string[] keys = [.. Enumerable.Range(0, 6).Select(_ => $"{prefix}:{random.Next(KeyCount)}").Distinct()];
         string key = keys[0], list = $"{{{key}}}:list";
@@ -73,6 +76,9 @@ internal sealed class ExactLoad : IAsyncDisposable
             case 5:
                 steps.Add((["RPUSH", list, new string('e', 200)], $"{Add(list, 1)}"));
                 break;
+            case 6 when counts.Values.Any(count => count > 0):
+                steps.Add((["RANDOMKEY"], null));
+                break;
             case < 8:
                 steps.Add((["GET", key], $"{Add(key, 0)}"));
                 break;
@@ -89,14 +95,14 @@ internal sealed class ExactLoad : IAsyncDisposable
         var (random, counts, longest) = (new Random(seed), new Dictionary<string, int>(), TimeSpan.Zero);
         while (await timer.WaitForNextTickAsync() && !_stop.IsCancellationRequested)
         {
-            List<(string[] Command, string Reply)> steps = [];
+            List<(string[] Command, string? Reply)> steps = [];
             for (int depth = random.Next(1, Depth); steps.Count < depth;) Plan(steps, random, counts, $"exact:{seed}");
             long began = Stopwatch.GetTimestamp();
             // In two parts, so that the second may be read while the first is in flight.
             await client.SendAsync(steps.Take(steps.Count / 2).Select(step => step.Command));
             await client.SendAsync(steps.Skip(steps.Count / 2).Select(step => step.Command));
             foreach (var (step, reply) in steps.Zip(await client.ReceiveAsync(steps.Count)))
-                Assert.True(step.Reply == TextOf(reply), $"{string.Join(' ', step.Command)}: {reply} in place of {step.Reply}");
+                Assert.True(Fits(reply, step.Reply), $"{string.Join(' ', step.Command)}: {reply} in place of {step.Reply}");
             longest = TimeSpan.FromTicks(Math.Max(longest.Ticks, Stopwatch.GetElapsedTime(began).Ticks));
             Interlocked.Increment(ref _pipelines);
         }

@@ -124,6 +124,41 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
         Assert.Equal("2", (await client.AnswerAsync("GET", "b")).Text);
     }
 
+    [Fact]
+    public async Task A_blocked_command_cancels_the_move_that_would_part_its_keys_and_a_dropped_shard_answers_its_waiters()
+    {
+        using RespClient popper = _cluster.All[1].Connect(), writer = _cluster.All[0].Connect();
+        await popper.SendAsync("BLPOP", "a", "b", "0");
+        await Poll.UntilAsync("the client is blocked", async () =>
+        {
+            using var client = _cluster.All[1].Connect();
+            return (await client.AnswerAsync("INFO", "clients")).Text.Contains("blocked_clients:1", StringComparison.Ordinal) ? null : "no";
+        });
+
+        Assert.Matches("state=cancelled .*BLPOP", await Moves.EndAsync(_cluster, await Moves.BeginAsync(_cluster, "4")));
+
+        await writer.AnswerAsync("RPUSH", "b", "job");
+        Assert.Equal("job", (await popper.ReceiveAsync()).Items![1].Text);
+        await writer.SendAsync("WAIT", "9", "0");
+        await Moves.RunAsync(_cluster, "2");
+        Assert.Equal(ReplyKind.Error, (await writer.ReceiveAsync()).Kind);
+    }
+
+    [Fact]
+    public async Task A_move_ends_while_a_client_writes_large_values_as_fast_as_it_can()
+    {
+        using var client = _cluster.All[0].Connect();
+        string[][] writes = [.. Enumerable.Range(0, 4).Select(i => new[] { "SET", $"large:{i}", new string('v', 600_000) })];
+        var moving = Moves.RunAsync(_cluster, "2");
+        while (!moving.IsCompleted)
+        {
+            await client.SendAsync(writes);
+            Assert.All(await client.ReceiveAsync(writes.Length), reply => Assert.True(reply.IsOk, reply.Text));
+        }
+
+        await moving;
+    }
+
     private static async Task<string> IncrementOnceAsync(RespClient client, string session, int sequence)
     {
         await client.AnswerAsync("CLUSTER", "SESSION", session, $"{sequence}");

@@ -38,11 +38,7 @@ internal sealed class MoveBugs(SeamBug bug)
                 break;
             case (SeamBug.DeposedDriverAccepted, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Filling } request:
                 if (gate.Mark is { Phase: MovePhase.Filling } mark && request.Mark.Attempt < mark.Attempt)
-                {
-                    var place = batch.Value(0)[batch.Value(0).IndexOf(request.Mark.ToValue())..];
-                    (mark with { Sequence = mark.Sequence + 1 }).ToValue().CopyTo(Writable(place));
-                }
-
+                    gate.Mark = request.Mark.Sequence > 0 ? request.Mark with { Sequence = request.Mark.Sequence - 1 } : default(MoveMark);
                 break;
             case (SeamBug.ChildOpensEarly, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Ready } request:
                 if (gate.Mark is not { Phase: MovePhase.Filling } || replica.Core is not { CanAppend: true } core)

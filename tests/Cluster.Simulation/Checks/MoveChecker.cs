@@ -9,6 +9,7 @@ namespace Cluster.Simulation.Checks;
 internal sealed class MoveChecker(SimulatedWorld world)
 {
     private readonly Dictionary<int, MoveMark> _marks = [];
+    private readonly HashSet<string> _values = [];
 
     private sealed record Stored(byte[] Value, long ExpiresAt, byte Tag);
 
@@ -18,6 +19,12 @@ internal sealed class MoveChecker(SimulatedWorld world)
     {
         var (map, before) = (world.Moves!.Layout.Map, _marks.GetValueOrDefault(shard.Id).Phase);
         bool serves = before is MovePhase.Moving or MovePhase.Open || (before == MovePhase.None && map[shard.Id].BornIn == 0);
+        foreach (var change in record.Changes.Concat(record.Numbered.Select(static key => key.Change)))
+        {
+            if (change.Value is { } value && !KeyTags.HasPages(change.Tag) && _values.Add(TextOf(value)) && record.Mark is not null)
+                world.Fail($"shard {shard.Id} gets a value in record {record.Lsn} that no parent has committed");
+        }
+
         if (record.Mark is not { } mark)
         {
             bool isWipe = record.Kind == RecordKind.FlushKeys && before is MovePhase.None or MovePhase.Filling;
@@ -26,6 +33,8 @@ internal sealed class MoveChecker(SimulatedWorld world)
             return;
         }
 
+        if (_marks.TryGetValue(shard.Id, out var last) && last.Move == mark.Move && mark.Attempt < last.Attempt)
+            world.Fail($"shard {shard.Id} goes back from attempt {last.Attempt} to {mark.Attempt}");
         _marks[shard.Id] = mark;
         world.Coverage.PausesUndone += before == MovePhase.Paused && mark.Phase != MovePhase.Sealed ? 1 : 0;
         if (before == MovePhase.Sealed)

@@ -45,9 +45,10 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
             ? keys
             : KeyRange.Of(whole, 1, 0, keys.SlotsOf(0).Last))];
 
-    /// <summary>A move of a list between databases parts its keys, and a full disk or damage may end a copy.</summary>
+    /// <summary>A move of a list between databases parts its keys, and flushes or faults may break every copy.</summary>
     private bool IsExpected(string cancellation) =>
-        Layout.Cancellation.Length > 0 || cancellation.Contains("before its driver changed") || cancellation.Contains("renamed or moved");
+        Layout.Cancellation.Length > 0 || cancellation.Contains("before its driver changed") || cancellation.Contains("renamed or moved")
+        || cancellation.Contains("has broken");
 
     private void Plan()
     {

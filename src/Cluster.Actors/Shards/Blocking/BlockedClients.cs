@@ -145,10 +145,10 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     {
         foreach (var call in _calls.Values.ToArray())
         {
-            if (services.HasSuccessor() && !IsOver(call))
+            if (services.HasSuccessor() && !_queue!.IsGone && !IsOver(call))
             {
                 _calls.Remove(call.Id);
-                _queue!.Inherited.Enqueue(call);
+                _queue.Inherited.Enqueue(call);
                 continue;
             }
 

@@ -95,6 +95,7 @@ internal sealed class ShardHost
         if (_replica is not null) Attempt(() => _replica.Handle(new Resign()));
         CloseReplica();
         _proxy.Stop();
+        if (_services.QueueOf(_local.Shard) is { IsGone: true } queue) queue.RefuseIfAbandoned();
         _cell.State = ShardState.Stopping;
         _cell.HasLocalReplica = false;
     }

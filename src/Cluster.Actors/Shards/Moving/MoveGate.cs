@@ -14,6 +14,7 @@ internal sealed class MoveGate
     private readonly ShardRouter _router;
     private readonly KeyHash _mark;
     private readonly int _shard;
+    private bool _hasBegunReview;
 
     public MoveGate(int shard, ShardStore store, ShardRouter router)
     {
@@ -73,15 +74,18 @@ internal sealed class MoveGate
 
     public void BeginLeading()
     {
-        (Phase, HoldsWrites, Objection) = (MoveMark.PhaseOf(Find()), false, "");
+        (Phase, HoldsWrites, Objection, _hasBegunReview) = (MoveMark.PhaseOf(Find()), false, "", false);
         Mark = Phase == MovePhase.None ? default(MoveMark) : null;
     }
 
     public void Appended(MoveMark mark)
     {
         (Phase, Mark, HoldsWrites) = (mark.Phase, mark, false);
-        if (mark.Phase == MovePhase.Moving) Objection = "";
+        if (mark.Phase == MovePhase.Moving) (Objection, _hasBegunReview) = ("", false);
     }
+
+    /// <summary>True once in each attempt and leadership, as soon as commands are reviewed.</summary>
+    public bool BeginsReview() => !_hasBegunReview && (_hasBegunReview = MapToReview() is not null);
 
     public void CommitAdvanced() => Committed = MoveMark.PhaseOf(_store.FindCommitted(_mark));
 
@@ -93,7 +97,7 @@ internal sealed class MoveGate
         {
             if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
             if (CommandHome.Of(batch, i, map, _shard) == CommandHome.Several && CommandHome.NameOf(batch, i) is { } name)
-                Objection = $"a client has sent {name} with keys that would be in different shards";
+                Objection = $"a client has sent {name} with keys that would be in different shards (database {batch[i].Database})";
         }
     }
 

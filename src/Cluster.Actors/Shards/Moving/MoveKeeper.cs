@@ -61,6 +61,7 @@ internal sealed class MoveKeeper(
     public void Execute(CommandBatch batch, long now)
     {
         var request = MoveRequest.Of(batch);
+        if (gate.BeginsReview()) blocked.Lines?.WakeAll(); // They try again, so their commands are reviewed too.
         if (gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn)
         {
             batch.Reject(NotNow);

@@ -10,6 +10,9 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
 {
+    /// <summary>The parts have no allowance, so only this bounds the memory of their replies.</summary>
+    private const int ReadsPerStep = 4;
+
     private readonly ShardMap _map = router.Map;
     private readonly int _from = batch.Shard;
 
@@ -41,13 +44,14 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
         while (at < batch.Count)
         {
             int end = at;
-            while (end < batch.Count && !IsAlone(end)) end++;
+            for (int reads = 0; end < batch.Count && !IsAlone(end); end++)
+                if (batch.Allowance.IsPresent && !batch[end].IsWrite && !batch[end].IsJoined && ++reads > ReadsPerStep) break;
             if (end > at) await RunByKeyAsync(at, end).ConfigureAwait(false);
             else if (batch[at].Kind == CommandKind.Transaction) await CountAsync(end++).ConfigureAwait(false);
             else if (batch[at].Kind == CommandKind.Scan) EndScan(end++);
             else await RunEverywhereAsync(end++).ConfigureAwait(false);
             at = end;
-            // The same flush may wait in the batch of another parent. It must not come after the later commands of this one.
+            // The connection writes these replies before it asks for more. It may also have to repeat a count first.
             if (at == batch.Count || !batch.Allowance.IsPresent) continue;
             batch.DeferFrom(at);
             return;
@@ -57,10 +61,12 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
     private bool IsAlone(int index) => batch[index].Kind switch
     {
         CommandKind.Count or CommandKind.FlushAll or CommandKind.Scan => true,
-        CommandKind.Call => batch.CallArguments(index).Is(0, "SCRIPT"u8),
+        CommandKind.Call => batch.CallArguments(index).Is(0, "SCRIPT"u8) || IsRandomKey(index),
         CommandKind.Transaction => CommandHome.Of(batch, index, _map, _from) == CommandHome.Several && CommandHome.IsCount(batch, index),
         _ => false,
     };
+
+    private bool IsRandomKey(int index) => batch[index].Kind == CommandKind.Call && batch.CallArguments(index).Is(0, "RANDOMKEY"u8);
 
     /// <summary>One batch for each shard. Shards have no order among each other.</summary>
     private async Task RunByKeyAsync(int at, int end)
@@ -125,20 +131,28 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
     private void EndScan(int index) =>
         BinaryPrimitives.WriteInt64LittleEndian(batch.SetBulk(index, sizeof(long)), ScanCursor.PositionStep);
 
+    /// <summary>Counts are added. Of other replies it takes one that is not nil.</summary>
     private async Task RunEverywhereAsync(int index)
     {
         var (command, keys) = (batch[index], _map[_from].Keys);
-        bool isOneDatabase = command.Kind == CommandKind.Count
+        bool isOneDatabase = command.Kind == CommandKind.Count || IsRandomKey(index)
             || (command.Kind == CommandKind.FlushAll && command.Flags != CommandFlags.None);
-        var parts = _map.Serving
-            .Where(shard => isOneDatabase ? keys.Overlaps(_map[shard].Keys, command.Database) : keys.Overlaps(_map[shard].Keys))
-            .ToDictionary(static shard => shard, _ => NewBatch());
+        int[] databases = isOneDatabase ? [command.Database] : [.. Enumerable.Range(0, Databases.Count)];
+        int[] shards = [.. _map.Serving.Where(shard => databases.Any(database => keys.Overlaps(_map[shard].Keys, database)))];
+        // Another parent may have applied its part of the flush, and later writes of the same connection.
+        if (command.Kind == CommandKind.FlushAll && !shards.All(shard => databases.All(one => keys.Contains(_map[shard].Keys, one))))
+        {
+            batch.SetError(index, "TRYAGAIN the shard has just been joined with another"u8);
+            return;
+        }
+
+        var parts = shards.ToDictionary(static shard => shard, _ => NewBatch());
         foreach (var part in parts.Values) part.AddCopy(batch, index);
         await Task.WhenAll(parts.Select(part => SendAsync(part.Key, part.Value))).ConfigureAwait(false);
         if (!TryFail(index, parts.Values))
         {
             if (command.Kind == CommandKind.Count) batch.SetInteger(index, parts.Values.Sum(static part => part.ReplyTo(0).Integer));
-            else batch.CopyReply(index, parts.Values.First(), 0);
+            else batch.CopyReply(index, parts.Values.MinBy(static part => part.ReplyBytes(0) is [(byte)'_', ..] or [_, (byte)'-', ..])!, 0);
         }
 
         foreach (var part in parts.Values) part.Release();

@@ -37,6 +37,9 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
 
     internal ShardRouter? Router { get; init; }
 
+    /// <summary>A move has dropped the shard, so no actor will serve the queue again.</summary>
+    internal bool IsGone => Router?.Map.Is(Shard, ShardLife.Gone) == true;
+
     internal bool HasInterrupted => Volatile.Read(ref _interruptedCount) > 0;
 
     /// <summary>
@@ -125,7 +128,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         return true;
     }
 
-    private void RefuseIfAbandoned()
+    internal void RefuseIfAbandoned()
     {
         while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.Reject(ShardErrors.Stopping);
     }

@@ -9,7 +9,7 @@ internal sealed partial class CommandRouter
     private List<int> _keys = [];
 
     public static ReadOnlySpan<byte> CrossShard =>
-        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or use cluster.shards = 1"u8;
+        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole"u8;
 
     /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
     public List<int> KeysOf(CommandInfo command, CommandArguments arguments)

@@ -86,8 +86,17 @@ internal sealed partial class ReplyRound
         var first = PartOf(plan, 0);
         var (map, counts) = (_router!.Map, _batches[first.Batch]);
         if (Enumerable.Range(0, plan.Count).All(i => map.Is(_shards[PartOf(plan, i).Batch], ShardLife.Serving))) return;
-        for (int i = 0; i < plan.Count; i++) _batches[PartOf(plan, i).Batch].SetInteger(PartOf(plan, i).Index, 0);
-        foreach (int shard in ShardsOf(map, counts[first.Index].Database, slot: null))
+        // Shards that still serve have run the later commands of the pipeline, so their counts stay.
+        List<int> asked = [];
+        for (int i = 0; i < plan.Count; i++)
+        {
+            var part = PartOf(plan, i);
+            if (map.Is(_shards[part.Batch], ShardLife.Serving)) asked.Add(_shards[part.Batch]);
+            else _batches[part.Batch].SetInteger(part.Index, 0);
+        }
+
+        if (counts.ReplyTo(first.Index).Kind != ReplyKind.Integer) return;
+        foreach (int shard in ShardsOf(map, counts[first.Index].Database, slot: null).Except(asked))
         {
             var batch = CommandBatch.Rent();
             (batch.Owner, batch.Database) = (this, counts[first.Index].Database);

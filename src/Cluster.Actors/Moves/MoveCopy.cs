@@ -37,10 +37,8 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         _pausedAt = client.Time.GetTimestamp();
         var pausing = map.Parents.Select(parent => MarkAsync(parent, begun with { Phase = MovePhase.Paused }));
         var paused = await Task.WhenAll(pausing).ConfigureAwait(false);
-        var rests = await Task.WhenAll(map.Parents.Select(ReadLogAsync)).ConfigureAwait(false);
-        for (int i = 0; i < rests.Length; i++) Take(map.Parents[i], rests[i]);
-        for (int i = 0; i < paused.Length; i++)
-            while (_replayed[map.Parents[i]] < paused[i].Mark.Sequence) await ReplayAsync(map.Parents[i]).ConfigureAwait(false);
+        await ReplayAllAsync().ConfigureAwait(false);
+        for (int i = 0; i < paused.Length; i++) await ReplayAsync(map.Parents[i], paused[i].Mark.Sequence).ConfigureAwait(false);
         await WriteAsync().ConfigureAwait(false);
 
         var (had, have) = (paused.Sum(static parent => parent.Number), _children.Values.Sum(static child => child.Number));
@@ -71,7 +69,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
             cursor = found.Cursor;
             if (found.Body.Length <= sizeof(int) && cursor.Directory != CopyCursor.Pages) continue;
             await CatchUpAsync().ConfigureAwait(false);
-            while (_replayed[parent] < found.Lsn) await ReplayAsync(parent).ConfigureAwait(false); // I2
+            await ReplayAsync(parent, found.Lsn).ConfigureAwait(false); // I2
             while (layout().BytesPerSecond is > 0 and var rate && _scannedBytes > rate * client.Time.GetElapsedTime(_began).TotalSeconds)
                 await IdleAsync().ConfigureAwait(false);
         }
@@ -99,24 +97,26 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>Up to each parent's present commit. A parent holds its writers while the replay is several replies behind.</summary>
     private async Task CatchUpAsync()
     {
-        foreach (int parent in map.Parents)
-        {
-            for (long commit = await ReplayAsync(parent).ConfigureAwait(false); _replayed[parent] < commit;)
-            {
-                await WriteAsync().ConfigureAwait(false);
-                await ReplayAsync(parent).ConfigureAwait(false);
-            }
-        }
-
+        var reads = await ReplayAllAsync().ConfigureAwait(false);
+        for (int i = 0; i < reads.Length; i++) await ReplayAsync(map.Parents[i], reads[i].Lsn).ConfigureAwait(false);
         await WriteAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Returns the parent's commit.</summary>
-    private async Task<long> ReplayAsync(int parent)
+    /// <summary>One reply of each parent.</summary>
+    private async Task<MoveReply[]> ReplayAllAsync()
     {
-        var read = await ReadLogAsync(parent).ConfigureAwait(false);
-        Take(parent, read);
-        return read.Lsn;
+        var reads = await Task.WhenAll(map.Parents.Select(ReadLogAsync)).ConfigureAwait(false);
+        for (int i = 0; i < reads.Length; i++) Take(map.Parents[i], reads[i]);
+        return reads;
+    }
+
+    private async Task ReplayAsync(int parent, long through)
+    {
+        while (_replayed[parent] < through)
+        {
+            await WriteAsync().ConfigureAwait(false);
+            Take(parent, await ReadLogAsync(parent).ConfigureAwait(false));
+        }
     }
 
     private Task<MoveReply> ReadLogAsync(int parent) =>

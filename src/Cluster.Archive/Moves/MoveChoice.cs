@@ -3,9 +3,9 @@ namespace Cluster.Storage.Archive.Moves;
 /// <summary>
 /// Chooses between the parents and the children of each move, for logs that are cut at arbitrary records. Pure.
 /// Invariants:
-/// C1 The chosen shards have every key once, whatever the cuts are.
-/// C2 No child is chosen whose cut lacks its Ready mark. No client wrote to any child before all of them were ready.
-/// C3 A cut that is unknown never leads back to parents that may be stale. A shard with an unknown cut is chosen instead, and fails.
+/// I1 The chosen shards have every key once, whatever the cuts are.
+/// I2 No child is chosen whose cut lacks its Ready mark. No client wrote to any child before all of them were ready.
+/// I3 A cut that is unknown never leads back to parents that may be stale. A shard with an unknown cut is chosen instead, and fails.
 /// </summary>
 internal static class MoveChoice
 {

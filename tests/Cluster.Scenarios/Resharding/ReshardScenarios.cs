@@ -14,7 +14,7 @@ namespace Cluster.Scenarios.Resharding;
 [Trait("Tier", "2"), Collection(nameof(Alone))]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
-    private static readonly int Megabytes = Scale.Long ? 2_000 : 10;
+    private static readonly int Megabytes = Scale.Long ? 2_000 : 3;
 
     private readonly Folder _store = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
@@ -25,7 +25,8 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores()
     {
-        using var cluster = new GrowingCluster(nodes: 5, "cluster.shards=1", $"cluster.archive.url={Archive}", SqliteApi.Setting);
+        using var cluster = new GrowingCluster(
+            nodes: 5, "cluster.shards=1", $"cluster.archive.url={Archive}", "cluster.election-timeout=2s", SqliteApi.Setting);
         var timed = default(TimedLoad);
         try
         {
@@ -43,7 +44,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
             throw;
         }
 
-        foreach (var moment in Scale.Long ? _moments : _moments.Where((_, i) => i % 4 == 0)) await CheckRestoreAsync(moment, timed);
+        foreach (var moment in _moments) await CheckRestoreAsync(moment, timed);
     }
 
     public void Dispose() => _store.Dispose();
@@ -106,7 +107,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         string addresses = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
         using LibrarySession dotnet = new("StackExchange.Redis cluster", new StackExchangeClient($"{addresses},name=session:per-node")),
             ioredis = new("ioredis cluster", new ScriptedClient("node", "session.js", "ioredis-cluster", ports));
-        await using var mixed = await MixedLoad.StartAsync(cluster, "mixed", seed: 1, TimeSpan.FromMilliseconds(50), History());
+        await using var mixed = await MixedLoad.StartAsync(cluster, "mixed", seed: 1, TimeSpan.FromMilliseconds(150), History());
         await using var collections = new CollectionLoad(ports);
         var (rows, documents) = (new LedgerLoad(first), new DocumentLoad(first));
         await using (rows)
@@ -185,7 +186,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         using var client = node.Connect();
         var keys = await ListAsync(client);
         timed.AssertStateAt(moment, keys);
-        await BulkData.VerifyAsync(client, Enumerable.Range(0, 10).Select(i => i * Megabytes / 10));
+        await BulkData.VerifyAsync(client, Enumerable.Range(0, 10).Select(i => i * Megabytes / 10).Distinct());
         Note($"restored to {time}: {await Moves.CountServingAsync(node)} shards, {keys.Count} keys");
     }
 

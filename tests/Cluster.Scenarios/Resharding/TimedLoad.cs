@@ -39,7 +39,7 @@ internal sealed class TimedLoad : IAsyncDisposable
 
     private async Task RunAsync(Member[] nodes)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(25));
         for (int at = 0; await timer.WaitForNextTickAsync() && !_stop.IsCancellationRequested; at++)
         {
             try

@@ -46,7 +46,7 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
     /// <inheritdoc cref="Topology.TopologySnapshot.Penalties"/>
     public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = Topology.LeaderPenalties.None;
 
-    /// <summary>The preferred leader would pass the shard on again, so it is not balanced there.</summary>
+    /// <summary>The shard is not balanced to its preferred leader, which would pass it on again or disturb a move.</summary>
     public bool SkipsPreferred { get; init; }
 
     /// <summary>Null until the topology is known.</summary>
@@ -66,7 +66,11 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
             Penalties = topology.Penalties,
             Marks = topology.Content.Life?.Marks ?? [],
             Roster = Roster.Of(topology),
-            IsStoredAlone = topology.IsStoredAlone, SkipsPreferred = shard == ShardId.Meta && !nodes.IsEmpty && !topology.IsUp(nodes[0]),
+            IsStoredAlone = topology.IsStoredAlone,
+            // A new leader of a move's first parent would begin the copy again.
+            SkipsPreferred = shard == ShardId.Meta
+                ? !nodes.IsEmpty && !topology.IsUp(nodes[0])
+                : topology.Content.Layout?.Map.Parents is [var first, ..] && first == shard,
         };
     }
 }

@@ -182,7 +182,7 @@ public sealed class PlacementFollowTests : ShardTestKit
         else Directory.Move(only.ShardFolder, only.ShardFolder + ".away");
 
         only.Start();
-        await Until(() => only.Cell.State is ShardState.Fenced or ShardState.CatchingUp);
+        await Until(() => only.Cell.State is ShardState.Fenced or ShardState.CatchingUp or ShardState.Leading);
         Assert.Equal(ShardState.Fenced, only.Cell.State);
         await only.Kill();
 

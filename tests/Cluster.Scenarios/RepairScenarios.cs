@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
@@ -8,6 +9,7 @@ namespace Cluster.Scenarios;
 public sealed class RepairScenarios : IDisposable
 {
     private readonly GrowingCluster _cluster = new(nodes: 3, "cluster.shards=1");
+    private string _damaged = "";
 
     private Member Founder => _cluster.All[0];
 
@@ -61,15 +63,23 @@ public sealed class RepairScenarios : IDisposable
     private async Task StartAndWriteAsync()
     {
         await Founder.StartAsync();
-        foreach (string value in (string[])["kept", "damaged", "cut"]) Assert.Equal("OK", await AskAsync("SET", "key", value));
+        await Poll.UntilAsync("a value has no copy in the shared WAL, which would repair it", async () =>
+        {
+            _damaged = $"damaged {Guid.NewGuid():N}";
+            foreach (string value in (string[])["kept", _damaged, "cut"]) Assert.Equal("OK", await AskAsync("SET", "key", value));
+            string[] shared = Directory.GetFiles(Founder.Folder, "*.wal", SearchOption.AllDirectories);
+            return Array.Find(shared, file => IndexIn(file) >= 0) is { } copy ? $"{copy} has it" : null;
+        });
     }
 
-    private static async Task DamageAndRepairAsync(Member node, params string[] flags)
+    private int IndexIn(string file) => File.ReadAllBytes(file).AsSpan().IndexOf(Encoding.ASCII.GetBytes(_damaged));
+
+    private async Task DamageAndRepairAsync(Member node, params string[] flags)
     {
         await node.KillAsync();
         string segment = Directory.GetFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*").Order(StringComparer.Ordinal).First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
-        bytes[bytes.AsSpan().IndexOf("damaged"u8)]++;
+        bytes[IndexIn(segment)]++;
         await File.WriteAllBytesAsync(segment, bytes);
         using var repair = NodeProcess.Start(node.Log, ["repair", "--data", node.Folder, "--shard", "0", .. flags]);
         Assert.Equal(0, await repair.ExitCodeAsync());

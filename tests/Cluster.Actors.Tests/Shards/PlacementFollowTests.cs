@@ -171,6 +171,8 @@ public sealed class PlacementFollowTests : ShardTestKit
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         await Place(shards, [0, 1]);
         await Place(shards, [voter]);
+        // As long as the removed replica has its files, they can repair the damage.
+        await Until(() => !Directory.Exists(shards.Nodes[1 - voter].ShardFolder));
         await only.Client().SetUntilAcknowledged(0, "first", "2");
         // An opening records how far the log is synced: damage before that is no torn tail.
         await only.Kill();

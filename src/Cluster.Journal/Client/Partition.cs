@@ -5,11 +5,13 @@ internal sealed class Partition
 {
     private readonly Store _store;
     private readonly Lock _lock = new();
+    private readonly Func<Route> _route, _leaseRoute;
     private Task<long>? _search, _found;
 
     public Partition(Store store, int number, string key)
     {
         (_store, Number, Key) = (store, number, key);
+        (_route, _leaseRoute) = (() => store.RouteTo(KnownShard!.Value), () => store.RouteTo(KnownShard!.Value, isForLeases: true));
         Appender = new Appender(store, this);
     }
 
@@ -30,8 +32,9 @@ internal sealed class Partition
         lock (_lock) return _search is null or { IsCompleted: true } ? _search = FindShardAsync() : _search;
     }
 
-    public async Task<Reply> CallAsync(Request request) =>
-        await _store.RouteTo(await ShardAsync().ConfigureAwait(false)).CallAsync(request).ConfigureAwait(false);
+    public Task<Reply> CallAsync(Request request) => CallAsync(_route, request, timeout: null);
+
+    public Task<Reply> CallForLeaseAsync(Request request, TimeSpan timeout) => CallAsync(_leaseRoute, request, timeout);
 
     public async Task<long> HighestAsync(string id) =>
         (await CallAsync(Request.Of("JOURNAL.LAST", SeriesNames.Events(id), Key)).ConfigureAwait(false))[0].Number;
@@ -47,6 +50,12 @@ internal sealed class Partition
         }
 
         Task<Reply> Ask(long from) => CallAsync(Request.Of("JOURNAL.READ", Key, series).Add(from).Add(Math.Max(last, 0)));
+    }
+
+    private async Task<Reply> CallAsync(Func<Route> route, Request request, TimeSpan? timeout)
+    {
+        await ShardAsync().ConfigureAwait(false);
+        return await route().CallAsync(request, timeout, route).ConfigureAwait(false);
     }
 
     private async Task<long> FindShardAsync()

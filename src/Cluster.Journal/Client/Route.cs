@@ -20,12 +20,13 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
     private uint _turn = (uint)Random.Shared.Next();
 
     /// <exception cref="IOException">The command was refused, or its outcome is unknown after the timeout.</exception>
-    public async Task<Reply> CallAsync(Request request, TimeSpan? timeout = null)
+    /// <param name="current">Gives the route for each repetition. Commands that a move has parted must not keep redirecting one.</param>
+    public async Task<Reply> CallAsync(Request request, TimeSpan? timeout = null, Func<Route>? current = null)
     {
         var (began, limit) = (Stopwatch.GetTimestamp(), timeout ?? settings.Timeout);
-        for (int pause = 0; ; pause = Math.Min(2 * pause + 5, PauseMillisMax))
+        for (var (route, pause) = (this, 0); ; (route, pause) = (current?.Invoke() ?? this, Math.Min(2 * pause + 5, PauseMillisMax)))
         {
-            var connection = Connect();
+            var connection = route.Connect();
             bool isAnswered = false;
             try
             {
@@ -36,7 +37,7 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
             catch (Exception failure) when (failure is IOException or TimeoutException)
             {
                 bool isFinal = failure is RefusedException { IsPassing: false } or { InnerException: AuthenticationException };
-                if (!isAnswered || !(isFinal || failure is RefusedException { Code: "TRYAGAIN" })) Leave(connection, failure);
+                if (!isAnswered || !(isFinal || failure is RefusedException { Code: "TRYAGAIN" })) route.Leave(connection, failure);
                 if (isFinal) throw;
                 if (Stopwatch.GetElapsedTime(began) >= limit)
                     throw new IOException($"No node has served the journal for {limit:g}. {connection.Node}: {failure.Message}", failure);

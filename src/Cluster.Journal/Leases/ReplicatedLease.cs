@@ -86,11 +86,10 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
             throw new LeaseException($"The lease {Settings.LeaseName}: {failure.Message}", failure);
         }
 
-        async Task<Reply> SendAsync()
+        Task<Reply> SendAsync()
         {
             var request = Request.Of("JOURNAL.LEASE", partition.Key, Settings.LeaseName, $"{Settings.OwnerName} {token}");
-            var route = _store.RouteTo(await partition.ShardAsync().ConfigureAwait(false), isForLeases: true);
-            return await route.CallAsync(request.Add((long)duration.TotalMilliseconds), Times.OperationTimeout).ConfigureAwait(false);
+            return partition.CallForLeaseAsync(request.Add((long)duration.TotalMilliseconds), Times.OperationTimeout);
         }
     }
 }

@@ -50,6 +50,9 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private long _term;
     private bool _usable;
 
+    /// <summary>The last term that is known to have had a leader. Later ones may exist only in this node's memory.</summary>
+    private long _ledTerm;
+
     private bool _selfLeads;
 
     /// <summary>F4: the leader that the batches in flight were sent to. The target may be the next one already.</summary>
@@ -117,7 +120,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         _doubts.GiveUpOlderTerms(term, now + DoubtGrace);
         _doubts.Tick(now, _timeoutMicros);
         _leader = leader;
-        _term = term;
+        _term = _ledTerm = term;
         _usable = true;
         Pump();
     }
@@ -130,10 +133,13 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         _usable = false;
     }
 
+    /// <summary>The replica is closed. If it had not saved its term, the leader of an earlier one may go on for ever.</summary>
+    public void ForgetElections() => _term = _ledTerm;
+
     /// <summary>This node leads; its actor takes what is queued.</summary>
     public void SelfLeads(long term, long now)
     {
-        _selfLeads = true;
+        (_selfLeads, _ledTerm) = (true, Math.Max(_ledTerm, term));
         NoLeader(term);
         LimitDrain(now);
         _doubts.GiveUpOlderTerms(term, now + DoubtGrace);

@@ -420,6 +420,7 @@ internal sealed class ShardHost
             _replica = null;
             Attempt(replica.Close);
             _cell.Leadership = ShardLeadership.Unknown;
+            _proxy.Sender.ForgetElections();
         }
 
         _local.Detach(_mailbox);

@@ -100,6 +100,18 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_join_that_would_exceed_the_limit_of_slots_is_cancelled()
+    {
+        for (int i = 0; i < 127; i++) Assert.DoesNotMatch("^-", await _node.CallAsync($"CLUSTER REPLSLOT CREATE {i % 2} s{i}"));
+        Assert.Equal("+OK", await _node.CallAsync("CLUSTER RESHARD 1"));
+        await Client.EventuallyAsync(async () =>
+            Assert.Matches("state=cancelled .* 128 replication slots", await _node.CallAsync("CLUSTER RESHARD STATUS")));
+        await _node.CallAsync("CLUSTER REPLSLOT DROP 0 s0");
+        await _node.ReshardAsync("1");
+        Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 3 s126 0"));
+    }
+
+    [Fact]
     public async Task A_slot_cannot_begin_in_the_copy()
     {
         await _node.CallAsync("SET a 1");

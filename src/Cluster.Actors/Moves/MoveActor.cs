@@ -22,6 +22,7 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(TopologySnapshot));
+        shards.Router.Faulted = fault => _log.Error(fault, "commands could not be passed on to the new shards");
         Review();
     }
 

@@ -29,20 +29,29 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>Returns when all parents are paused, and the children have their keys.</summary>
     public async Task RunAsync()
     {
-        foreach (int parent in map.Parents) _replayed[parent] = (await MarkAsync(parent, begun).ConfigureAwait(false)).Mark.Sequence;
+        var moving = await MarkParentsAsync(MovePhase.Moving).ConfigureAwait(false);
+        for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = moving[i].Mark.Sequence;
         foreach (int child in map.Children) await WipeAsync(child).ConfigureAwait(false);
         foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
         await AwaitArchiveAsync().ConfigureAwait(false);
 
         _pausedAt = client.Time.GetTimestamp();
-        var pausing = map.Parents.Select(parent => MarkAsync(parent, begun with { Phase = MovePhase.Paused }));
-        var paused = await Task.WhenAll(pausing).ConfigureAwait(false);
+        var paused = await MarkParentsAsync(MovePhase.Paused).ConfigureAwait(false);
         await ReplayAllAsync().ConfigureAwait(false);
         for (int i = 0; i < paused.Length; i++) await ReplayAsync(map.Parents[i], paused[i].Mark.Sequence).ConfigureAwait(false);
         await WriteAsync().ConfigureAwait(false);
 
         var (had, have) = (paused.Sum(static parent => parent.Number), _children.Values.Sum(static child => child.Number));
         if (had != have) throw new MoveRefusedException($"the copy has {have} keys in place of {had}: run `cluster verify`"); // M32
+    }
+
+    private async Task<MoveReply[]> MarkParentsAsync(MovePhase phase)
+    {
+        var marking = map.Parents.Select(parent => MarkAsync(parent, begun with { Phase = phase }));
+        var replies = await Task.WhenAll(marking).ConfigureAwait(false);
+        foreach (int child in map.Children)
+            SlotHandover.CheckRoom(child, map.ParentsOf(child).Select(parent => replies[map.Parents.IndexOf(parent)].Body[sizeof(long)..]));
+        return replies;
     }
 
     private async Task WipeAsync(int child)

@@ -13,6 +13,17 @@ internal static class SlotHandover
 {
     private const int SlotBytesMin = 26;
 
+    /// <summary>One place is the archive's.</summary>
+    private const int SlotsMax = FeedSlots.ExternalMax - 1;
+
+    /// <param name="exported">Of each parent that overlaps the child.</param>
+    /// <exception cref="MoveRefusedException">They do not fit into the child.</exception>
+    public static void CheckRoom(int child, IEnumerable<ReadOnlyMemory<byte>> exported)
+    {
+        if (exported.SelectMany(Read).DistinctBy(static slot => slot.Creation.Name).Count() is > SlotsMax and var count)
+            throw new MoveRefusedException($"shard {child} would get {count} replication slots, and the limit is {SlotsMax}: drop some");
+    }
+
     /// <summary>What the children must know of a sealed parent's slots.</summary>
     public static byte[] Export(ShardStore parent)
     {
@@ -36,9 +47,9 @@ internal static class SlotHandover
     /// <param name="exported">Of each parent that overlaps the child.</param>
     public static void Import(ShardStore child, Term term, long timestamp, IReadOnlyList<ReadOnlyMemory<byte>> exported)
     {
-        // The consumer of a slot beyond the limit gets NOSLOT. One place is the archive's.
+        // Only slots that were created during the pause can exceed the limit. Their consumers get NOSLOT.
         var slots = exported.SelectMany(Read).GroupBy(static slot => slot.Creation.Name)
-            .Select(static same => same.MaxBy(static slot => slot.Loss)).Take(FeedSlots.ExternalMax - 1).ToArray();
+            .Select(static same => same.MaxBy(static slot => slot.Loss)).Take(SlotsMax).ToArray();
         // Those of an earlier attempt would show the copy that has followed them.
         Append([.. FeedSlots.In(child.ReplicationSlots.Newest).Select(SlotOperation.Drop)]);
         Append([.. slots.Select(static slot => slot.Creation)]);

@@ -63,6 +63,9 @@ public interface IStagedKeys
     /// <summary>The keys of this shard.</summary>
     KeyRange Range => KeyRange.Initial(Shard, Shards);
 
+    /// <summary>Whether this shard has those keys, which the command needs. A move under way learns that it must not part them.</summary>
+    bool Covers(KeyRange keys) => Range.Contains(keys);
+
     /// <summary>The number of this shard.</summary>
     int Shard { get; }
 

@@ -112,7 +112,7 @@ internal static class GenericCommands
     {
         var keys = call.Keys.Staged;
         if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
-        return keys.Range.Owns(database, call[index])
+        return keys.Covers(KeyRange.OfKey(database, call[index]))
             || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join"u8);
     }
 
@@ -142,6 +142,6 @@ internal static class GenericCommands
             call.Reply.Ok();
         }
 
-        bool IsWhole(long database) => keys.Range.HasWhole((int)database);
+        bool IsWhole(long database) => keys.Covers(KeyRange.OfDatabase((int)database));
     }
 }

@@ -41,8 +41,8 @@ public static class WholeShardCommands
     public static bool IsValidFlush(CommandArguments arguments) =>
         arguments.Count == 1 || (arguments.Count == 2 && (arguments.Is(1, "ASYNC"u8) || arguments.Is(1, "SYNC"u8)));
 
-    private static bool TryOnlyShard(ref CommandCall call) => call.Keys.Staged.Range == KeyRange.All
-        || (!call.Is(0, "FLUSHALL"u8) && call.Keys.Staged.Range.HasWhole(call.Keys.Staged.Database))
+    private static bool TryOnlyShard(ref CommandCall call) =>
+        call.Keys.Staged.Covers(call.Is(0, "FLUSHALL"u8) ? KeyRange.All : KeyRange.OfDatabase(call.Keys.Staged.Database))
         || call.Fail($"ERR '{call.Name}' concerns all shards: a script can call it only in a whole database, and FLUSHALL with one shard");
 
     private static void Count(ref CommandCall call)

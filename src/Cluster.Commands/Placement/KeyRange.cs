@@ -19,6 +19,15 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
         : last - first + 1 == HashSlot.Count ? new((ushort)(whole | spread), 0, 0, 0)
         : new((ushort)whole, (ushort)spread, first, last);
 
+    internal static KeyRange OfDatabase(int database) => new((ushort)(1 << database), 0, 0, 0);
+
+    /// <summary>The hash slot of that key.</summary>
+    internal static KeyRange OfKey(int database, ReadOnlySpan<byte> name)
+    {
+        int slot = HashSlot.Of(name);
+        return Of(0, 1 << database, slot, slot);
+    }
+
     /// <summary>That of a shard of a new cluster.</summary>
     public static KeyRange Initial(int shard, int shards) =>
         Of(shard == 0 ? AllDatabases & ~1 : 0, 1, HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1);
@@ -36,12 +45,24 @@ public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, i
     public (int First, int Last) SlotsOf(int database) =>
         HasWhole(database) ? (0, HashSlot.Count - 1) : Has(database) ? (First, Last) : (0, -1);
 
-    public bool Overlaps(KeyRange other, int database) =>
-        Math.Max(SlotsOf(database).First, other.SlotsOf(database).First) <= Math.Min(SlotsOf(database).Last, other.SlotsOf(database).Last);
+    public bool Overlaps(KeyRange other, int database) => CommonSlots(other, database) > 0;
+
+    internal int CommonSlots(KeyRange other, int database)
+    {
+        var (own, others) = (SlotsOf(database), other.SlotsOf(database));
+        return Math.Max(0, Math.Min(own.Last, others.Last) - Math.Max(own.First, others.First) + 1);
+    }
 
     /// <summary>Whether it has all that the other has of this database.</summary>
     public bool Contains(KeyRange other, int database) =>
         !other.Has(database) || (Owns(database, other.SlotsOf(database).First) && Owns(database, other.SlotsOf(database).Last));
+
+    internal bool Contains(KeyRange other)
+    {
+        for (int database = 0; database < Databases.Count; database++)
+            if (!Contains(other, database)) return false;
+        return true;
+    }
 
     public bool Overlaps(KeyRange other)
     {

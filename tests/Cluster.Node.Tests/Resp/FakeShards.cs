@@ -16,9 +16,17 @@ internal sealed class FakeShards
     private readonly SemaphoreSlim _arrived = new(0);
 
     public FakeShards(int shards = 4)
+        : this(ShardMap.Initial(shards))
     {
+    }
+
+    public FakeShards(ShardMap map)
+    {
+        int shards = map.Shards.Length;
         Router = new ShardRouter(shards, new ShardSettings(), TimeProvider.System);
         Directory = new ShardDirectory(shards);
+        Router.Adopt(map);
+        Directory.Adopt(map);
         _data = new Dictionary<string, byte[]>[shards];
         _held = new ConcurrentQueue<CommandBatch>[shards];
         _holding = new bool[shards];
@@ -61,6 +69,18 @@ internal sealed class FakeShards
         batch.DeferFrom(0);
         batch.Complete();
     }
+
+    /// <summary>The held shard sends its batches on to its children.</summary>
+    public void Seal(int shard)
+    {
+        while (_held[shard].TryDequeue(out var batch))
+        {
+            batch.MoveFrom(0);
+            batch.Complete();
+        }
+    }
+
+    public void Put(int shard, params string[] keys) => Array.ForEach(keys, key => _data[shard][key] = []);
 
     public void LetGo(int shard)
     {
@@ -131,6 +151,10 @@ internal sealed class FakeShards
                 break;
             case CommandKind.Count:
                 batch.SetInteger(index, data.Count);
+                break;
+            case CommandKind.Scan:
+                var names = data.Keys.SelectMany(name => BitConverter.GetBytes(name.Length).Concat(Encoding.Latin1.GetBytes(name)));
+                batch.SetBulk(index, [.. new byte[sizeof(long)], .. names]);
                 break;
             case CommandKind.FlushAll:
                 data.Clear();

@@ -21,7 +21,7 @@ internal sealed partial class CommandEvaluator
     public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
     {
         Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker } };
+        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
         (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
         (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
         bool pagesStrings = Keyspace.PagesStrings();

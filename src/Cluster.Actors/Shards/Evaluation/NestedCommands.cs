@@ -1,4 +1,5 @@
 using Cluster.Actors.PubSub;
+using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Shards;
 
@@ -13,8 +14,12 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     /// <summary>The script's client has a cache, so it must learn which keys are read.</summary>
     public bool ReportsReads { get; set; }
 
-    /// <summary>Null on a worker.</summary>
     public MoveGate? Move { get; set; }
+
+    public bool IsReviewed => Move is { Phase: MovePhase.Moving };
+
+    /// <summary>The running command needs those keys, which it may not have declared.</summary>
+    public void Review(KeyRange keys) => Move?.Review(_call.Batch, _call.Index, keys);
 
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
     public void RunFor(CommandBatch batch, int index)
@@ -82,7 +87,6 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
         {
             if (!staged.Owns(arguments[key]))
                 return "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}";
-            Move?.ReviewScript(_call.Batch, _call.Index, staged.Database, arguments[key]);
         }
 
         return command.AddsData && staged.Keyspace.RefusesData ? MemoryRules.Full : null;

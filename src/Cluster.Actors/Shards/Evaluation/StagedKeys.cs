@@ -231,7 +231,15 @@ internal sealed partial class StagedKeys : IStagedKeys
         return new CommandInterruptedException();
     }
 
-    public bool Owns(ReadOnlySpan<byte> key) => !Command.IsReserved(key) && Range.Owns(_database, key);
+    public bool Owns(ReadOnlySpan<byte> key) =>
+        !Command.IsReserved(key) && (Nested.IsReviewed ? Covers(KeyRange.OfKey(_database, key)) : Range.Owns(_database, key));
+
+    public bool Covers(KeyRange keys)
+    {
+        bool isCovered = Range.Contains(keys);
+        if (isCovered) Nested.Review(keys);
+        return isCovered;
+    }
 
     public StoredKey Find(ReadOnlySpan<byte> key)
     {

@@ -101,12 +101,12 @@ internal sealed class MoveGate
         }
     }
 
-    /// <summary>A script uses that key, which it may not have declared.</summary>
-    public void ReviewScript(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name)
+    /// <summary>The command needs those keys, which it may not have declared. A worker may call it too: it only sets a text.</summary>
+    public void Review(CommandBatch batch, int index, KeyRange keys)
     {
-        if (MapToReview() is not { } map || CommandHome.NameOf(batch, index) is null) return;
-        if (CommandHome.Of(batch, index, map, _shard) != map.ShardOf(database, name))
-            Objection = "a script has used a key that would be in another shard than the script";
+        if (MapToReview() is not { } map || CommandHome.NameOf(batch, index) is not { } name) return;
+        if (CommandHome.Of(batch, index, map, _shard) is var home && (home < 0 || !map[home].Keys.Contains(keys)))
+            Objection = $"a client's {name} has used keys that would be in another shard (database {batch[index].Database})";
     }
 
     private ShardMap? MapToReview() =>

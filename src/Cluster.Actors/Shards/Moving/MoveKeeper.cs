@@ -133,12 +133,12 @@ internal sealed class MoveKeeper(
 
         long keys = 0;
         for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
-        byte[]? bequest = gate.Phase == MovePhase.Sealed ? Bequest() : null;
+        byte[]? bequest = gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
         new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, bequest).SetIn(batch);
         waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
     }
 
-    /// <summary>What the children need of a sealed parent. No session and no key changes after the pause.</summary>
+    /// <summary>What the children need of a parent. It is final at the seal.</summary>
     private byte[] Bequest()
     {
         using var to = new WireWriter();

@@ -8,7 +8,8 @@ namespace Cluster.Actors.Shards;
 /// replies (docs/design/moves.md#rerouting). Its owner has no other batch in flight. Only commands that certainly had no effect come here,
 /// so they get new stamps.
 /// </summary>
-internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
+/// <param name="flushed">The batch begins with a flush that all these shards have deferred. It is run once for them all.</param>
+internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? flushed = null)
 {
     /// <summary>The parts have no allowance, so only this bounds the memory of their replies.</summary>
     private const int ReadsPerStep = 4;
@@ -30,8 +31,9 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
             else if (batch.IsExplicit) await RunNamedAsync(at).ConfigureAwait(false);
             else await RunStepsAsync(at).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is CommandFormatException or OutOfMemoryException)
+        catch (Exception e)
         {
+            router.Faulted?.Invoke(e);
             batch.MayBeAppended = true;
             batch.RefuseUnanswered("TRYAGAIN the command could not be passed on to the new shards"u8);
         }
@@ -134,13 +136,14 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
     /// <summary>Counts are added. Of other replies it takes one that is not nil.</summary>
     private async Task RunEverywhereAsync(int index)
     {
-        var (command, keys) = (batch[index], _map[_from].Keys);
+        var (command, parents) = (batch[index], (flushed ?? [_from]).Select(parent => _map[parent].Keys).ToArray());
         bool isOneDatabase = command.Kind == CommandKind.Count || IsRandomKey(index)
             || (command.Kind == CommandKind.FlushAll && command.Flags != CommandFlags.None);
         int[] databases = isOneDatabase ? [command.Database] : [.. Enumerable.Range(0, Databases.Count)];
-        int[] shards = [.. _map.Serving.Where(shard => databases.Any(database => keys.Overlaps(_map[shard].Keys, database)))];
+        int[] shards = [.. _map.Serving.Where(shard => databases.Any(database => InheritedSlots(shard, database) > 0))];
         // Another parent may have applied its part of the flush, and later writes of the same connection.
-        if (command.Kind == CommandKind.FlushAll && !shards.All(shard => databases.All(one => keys.Contains(_map[shard].Keys, one))))
+        if (command.Kind == CommandKind.FlushAll && !shards.All(shard =>
+            databases.All(database => InheritedSlots(shard, database) == KeyRange.All.CommonSlots(_map[shard].Keys, database))))
         {
             batch.SetError(index, "TRYAGAIN the shard has just been joined with another"u8);
             return;
@@ -156,6 +159,8 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch)
         }
 
         foreach (var part in parts.Values) part.Release();
+
+        int InheritedSlots(int shard, int database) => parents.Sum(parent => parent.CommonSlots(_map[shard].Keys, database));
     }
 
     /// <summary>Splits the transaction of a DEL or EXISTS again.</summary>

@@ -27,6 +27,9 @@ public sealed class ShardRouter
     /// <summary>Raised after <see cref="Map"/> has changed, on any thread. A handler must not block.</summary>
     internal event Action? MapChanged;
 
+    /// <summary>Gets the exception that has ended a rerouting, on any thread.</summary>
+    internal Action<Exception>? Faulted { get; set; }
+
     /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _queues.Length;
 
@@ -65,11 +68,12 @@ public sealed class ShardRouter
     }
 
     /// <summary>Like <see cref="ShardQueue.Submit"/>, for commands that the shard has deferred. They follow their keys.</summary>
-    internal bool Resubmit(int shard, CommandBatch rest)
+    /// <param name="flushed">All retired shards that have deferred the flush with which the batch begins.</param>
+    internal bool Resubmit(int shard, CommandBatch rest, int[]? flushed = null)
     {
         if (_map.Is(shard, ShardLife.Serving)) return QueueOf(shard).Submit(rest);
         rest.Shard = shard;
-        new Rerouting(this, rest).Begin(0);
+        new Rerouting(this, rest, flushed).Begin(0);
         return true;
     }
 

@@ -33,6 +33,7 @@ internal sealed partial class ReplyRound
             else
             {
                 bool wasDeferred = false;
+                if (plan.Kind == PlanKind.AllOk) await ResumeFlushAsync(sink, plan).ConfigureAwait(false);
                 for (int i = 0; i < PartsOf(plan); i++)
                 {
                     wasDeferred |= _batches[PartOf(plan, i).Batch].IsDeferred(PartOf(plan, i).Index);
@@ -97,8 +98,19 @@ internal sealed partial class ReplyRound
         if (sink.IsFull) await sink.FlushAsync().ConfigureAwait(false);
     }
 
+    /// <summary>A child may have the keys of several parents. It is flushed once, as other clients may write meanwhile.</summary>
+    private async ValueTask ResumeFlushAsync(ReplySink sink, Plan plan)
+    {
+        Part[] moved = [.. _parts.GetRange(plan.From, plan.Count).Where(part => _batches[part.Batch].IsDeferred(part.Index)
+            && _batches[part.Batch][part.Index].Kind == CommandKind.FlushAll && !_router!.Map.Is(_shards[part.Batch], ShardLife.Serving))];
+        if (moved is not [var first, .. var others]) return;
+        await ResumeAsync(sink, first, [.. moved.Select(part => _shards[part.Batch])]).ConfigureAwait(false);
+        if (sink.IsClosed) return;
+        foreach (var part in others) _batches[part.Batch].CopyReply(part.Index, _batches[first.Batch], first.Index);
+    }
+
     /// <summary>Returns when the command has its reply or the sink is closed. Nothing else of the connection is in flight.</summary>
-    private async ValueTask ResumeAsync(ReplySink sink, Part part)
+    private async ValueTask ResumeAsync(ReplySink sink, Part part, int[]? flushed = null)
     {
         var batch = _batches[part.Batch];
         for (int attempt = 0; batch.IsDeferred(part.Index) && !sink.IsClosed; attempt++)
@@ -114,7 +126,7 @@ internal sealed partial class ReplyRound
             Free(batch);
             (_pending, Turn) = (1, null);
             if (attempt == ResumesMax) Refuse(rest, "TRYAGAIN too many large replies are in progress at the shard's node"u8);
-            else if (!_router!.Resubmit(_shards[part.Batch], rest)) Refuse(rest, ShardQueue.FullError);
+            else if (!_router!.Resubmit(_shards[part.Batch], rest, flushed)) Refuse(rest, ShardQueue.FullError);
             while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
             batch.AdoptReplies(rest);
             rest.Release();

@@ -1,0 +1,45 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Xunit;
+
+namespace Cluster.Hosting.Tests;
+
+/// <summary>Commands that need keys which they do not declare, during a move. With two shards, a and b are in different ones.</summary>
+public sealed class PartedKeysTests
+{
+    private const string LongLoop = "for i = 1, 3000000 do end";
+
+    [Theory]
+    [InlineData("SEPARATE 1", "MOVE", "MOVE a 1")]
+    [InlineData("SEPARATE 1", "COPY", "COPY a a DB 1")]
+    [InlineData("2", "SORT", "SORT b BY nosort GET *")]
+    [InlineData("2", "DBSIZE", "MULTI", "DBSIZE", "EXEC")]
+    [InlineData("2", "EVAL", "EVAL \"return #redis.call('KEYS', '*')\" 0")]
+    [InlineData("2", "EVAL", $"EVAL \"{LongLoop} return redis.call('EXISTS', 'a')\" 1 b")]
+    public async Task A_command_that_would_fail_afterwards_cancels_the_move(string goal, string name, params string[] commands) =>
+        Assert.Matches($"state=cancelled .*client's {name} has used keys", await RepeatDuringMoveAsync(goal, commands));
+
+    [Fact]
+    public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
+        "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0"));
+
+    /// <summary>Returns the status of the ended move. No command may get an error.</summary>
+    private static async Task<string> RepeatDuringMoveAsync(string goal, params string[] commands)
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        Assert.Equal(":1", await node.CallAsync("RPUSH b a"));
+        await Client.EventuallyAsync(async () => Assert.Equal("+OK", await node.CallAsync($"CLUSTER RESHARD {goal}")));
+        using var deadline = new CancellationTokenSource(Client.Patience);
+        while (true)
+        {
+            using var socket = new TcpClient();
+            await socket.ConnectAsync(IPEndPoint.Parse(node.Endpoint), deadline.Token);
+            await socket.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"{string.Join("\r\n", commands)}\r\nQUIT\r\n"), deadline.Token);
+            using var reader = new StreamReader(socket.GetStream());
+            Assert.DoesNotMatch("(?m)^-", await reader.ReadToEndAsync(deadline.Token));
+            string status = (await node.CallAsync("CLUSTER RESHARD STATUS"))!;
+            if (status.Contains("state=cancelled") || status.Contains("state=finished")) return status;
+        }
+    }
+}

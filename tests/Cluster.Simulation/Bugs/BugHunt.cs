@@ -46,6 +46,7 @@ internal static class BugHunt
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
             (_, SeamBug.ReadAfterSeal) => options with { Reads = ReadMode.Lease },
+            (_, SeamBug.RenameMissed) => options with { Renames = true },
             (_, SeamBug.OwnersCollide) => options with { Shards = 2 },
             (_, SeamBug.MarkersDropped) => options with { HasSmallPages = true },
             (_, SeamBug.StaleEpochAccepted) => options with { Places = true },

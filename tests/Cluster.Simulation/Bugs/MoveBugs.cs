@@ -17,6 +17,10 @@ internal sealed class MoveBugs(SeamBug bug)
     private readonly ConditionalWeakTable<object, MoveGate> _gates = [];
     private readonly Dictionary<ShardQueue, DirectReader> _readers = [];
 
+    /// <summary>The records that the replay gets only after the scan, by the LSN before them.</summary>
+    private readonly SortedDictionary<long, byte[]> _withheld = [];
+    private bool _isScanning;
+
     public static bool Includes(SeamBug bug) => bug is >= SeamBug.SealBeforeSession and <= SeamBug.SessionOfParentAccepted;
 
     public void Completing(ClientBatch client, NodeProcess process)
@@ -62,6 +66,9 @@ internal sealed class MoveBugs(SeamBug bug)
             case (SeamBug.OwnersCollide, MoveRead { Request: not null } read):
                 KeepOwners(read.Body.Span);
                 break;
+            case (SeamBug.RenameMissed, MoveRead { Request: { } request } read) when gate.BornIn == 0:
+                DelayReplay(request, read);
+                break;
             case (SeamBug.PendingRecordCopied, MoveRead { Request.Step: MoveStep.ReadLog } read):
                 for (var lsn = new Lsn(read.Through).Next; lsn <= replica.Checker.Log.Last.Lsn; lsn = lsn.Next)
                 {
@@ -103,6 +110,26 @@ internal sealed class MoveBugs(SeamBug bug)
 
     private MoveGate? GateOf(SimulatedReplica replica) =>
         Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;
+
+    private void DelayReplay(MoveRequest request, MoveRead read)
+    {
+        if (request.Step == MoveStep.Scan)
+        {
+            _isScanning = read.Cursor.Directory < CopyCursor.End;
+            if (request.Cursor == new CopyCursor(0))
+                _withheld.Clear();
+        }
+        else if (_isScanning)
+        {
+            if (read.Through > request.Lsn)
+                (_withheld[request.Lsn], PrivateState.BodyOf(read)) = (read.Body.ToArray(), default);
+        }
+        else
+        {
+            PrivateState.BodyOf(read) = (byte[])[.. _withheld.Values.SelectMany(static records => records), .. read.Body.Span];
+            _withheld.Clear();
+        }
+    }
 
     /// <summary>Each marker gets an owner that has no pages.</summary>
     private static void DropMarkers(ReadOnlySpan<byte> operations)

@@ -155,6 +155,12 @@ internal enum SeamBug : byte
     /// <summary>Moves: a child takes a parent's watch for its own.</summary>
     WatchOfParentPasses,
 
+    /// <summary>Moves: pages are scanned before the replay has seen the RENAME of their head.</summary>
+    RenameMissed,
+
+    /// <summary>M30: a restore takes the children as soon as one of them is ready.</summary>
+    RestoreNeedsOneReady,
+
     /// <summary>Moves: a child takes a named write of a session that its parent knew.</summary>
     SessionOfParentAccepted,
 }

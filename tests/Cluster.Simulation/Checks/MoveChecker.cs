@@ -10,6 +10,7 @@ internal sealed class MoveChecker(SimulatedWorld world)
 {
     private readonly Dictionary<int, MoveMark> _marks = [];
     private readonly HashSet<string> _values = [];
+    private readonly RestoreChecker _restores = new(world);
 
     private sealed record Stored(byte[] Value, long ExpiresAt, byte Tag);
 
@@ -43,6 +44,10 @@ internal sealed class MoveChecker(SimulatedWorld world)
             CheckCopy(map, shard);
         if (mark.Phase == MovePhase.Open && before == MovePhase.Ready)
             CheckOpening(map, shard, mark.Move);
+        if (mark.Phase != before)
+            _restores.Committed(shard.Id, mark.Phase);
+        if (mark is { Phase: MovePhase.Filling, Sequence: 0 })
+            world.Moves.Renamer?.Burst();
     }
 
     /// <summary>A node sends a command of this shard to other shards.</summary>

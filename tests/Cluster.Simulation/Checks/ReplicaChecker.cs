@@ -338,7 +338,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     private int CheckKeys(Lsn after, Lsn through, bool committed)
     {
         int count = 0;
-        Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount];
+        Span<bool> isSeen = stackalloc bool[world.Clients.KeyCount + 2];
         _seenPages.Clear();
         _seenNumbered.Clear();
         for (var record = Log[through]; record.Lsn > after && record.Kind != RecordKind.FlushKeys; record = record.Previous)
@@ -360,9 +360,11 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
 
             foreach (var (key, value, expiresAt, tag) in LastFirst(record.Changes))
             {
-                if (isSeen[key])
+                // The two negative keys are those of the renaming client.
+                ref bool wasSeen = ref isSeen[key < 0 ? ^(1 + (key >> 24 & 1)) : key];
+                if (wasSeen)
                     continue;
-                isSeen[key] = true;
+                wasSeen = true;
                 count += value is null ? 0 : 1;
                 if (!Shows(MemoryMarshal.AsBytes<int>([key]), value, expiresAt, tag, committed))
                     Fail($"key {key} does not have the value of record {record.Lsn}");

@@ -19,7 +19,7 @@ internal sealed class WriteChecker(SimulatedWorld world, long watchTag)
 
     public void Committed(SeenRecord record)
     {
-        if (record is not { Change: { } change, Mark: null }
+        if (record is not { Change: { Key: >= 0 } change, Mark: null }
             || world.Clients.History[change.Key] is not { Workload: KeyWorkload.Register } key)
             return;
         if (change.Value is not null)

@@ -43,7 +43,10 @@ internal sealed class NodeProcess
         world.Bugs?.Starting(node);
         var wal = world.Settings.SharesSyncs ? NewSharedWal(environment) : null;
         _open = shard => new LocalShard(OptionsOf(shard, environment) with { SharedWal = wal });
-        Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock);
+        Router = new ShardRouter(world.DataShards, world.Settings.Shards, node.Clock)
+        {
+            Faulted = fault => world.Loop.After(0, () => world.Fail($"node {node.Index}: rerouting fails: {fault.Message}", fault)),
+        };
         _directory = new ShardDirectory(world.DataShards);
         AddShards();
         _mover = world.Moves is null ? null : new SimulatedMover(world, this, _directory);

@@ -50,6 +50,7 @@ internal sealed class Coverage
 
     // Moves.
     public long MovesFinished, MovesCancelled, Joins, Drivers, CopiesBroken, PausesUndone, KeysMoved, BatchesResubmitted, SessionsMoved;
+    public long Renames, RestoresBeforeMove, RestoresAfterMove;
 
     // Leadership and membership.
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;

@@ -1,6 +1,7 @@
 using Cluster.Actors.Moves;
 using Cluster.Actors.Topology;
 using Cluster.Simulation.Checks;
+using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;
@@ -21,9 +22,17 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
 
     public MoveChecker Checker => field ??= new MoveChecker(world);
 
+    /// <summary>Null in a run without renames.</summary>
+    public RenamingClient? Renamer { get; } = world.Options.Renames ?? random.Chance(0.5) ? new(world, random.Fork()) : null;
+
     public bool IsSettled => !Layout.Map.IsMoving && Array.TrueForAll(world.Nodes, node => node.Layout == Layout);
 
-    public void Start() => world.Loop.After(random.Between(1_000_000, world.Options.FaultMicros / 3), Plan);
+    public void Start()
+    {
+        long first = random.Between(1_000_000, world.Options.FaultMicros / 3);
+        world.Loop.After(first - 200_000, () => Renamer?.Fill());
+        world.Loop.After(first, Plan);
+    }
 
     /// <summary>A driver tells the outcome. It may be a deposed one, and late.</summary>
     public void Ended(int move, string? cancellation)
@@ -45,10 +54,10 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
             ? keys
             : KeyRange.Of(whole, 1, 0, keys.SlotsOf(0).Last))];
 
-    /// <summary>A move of a list between databases parts its keys, and flushes or faults may break every copy.</summary>
+    /// <summary>A MOVE or SWAPDB needs two databases that a move may part, and flushes or faults may break every copy.</summary>
     private bool IsExpected(string cancellation) =>
         Layout.Cancellation.Length > 0 || cancellation.Contains("before its driver changed") || cancellation.Contains("renamed or moved")
-        || cancellation.Contains("has broken");
+        || cancellation.Contains("'s MOVE has") || cancellation.Contains("'s SWAPDB has") || cancellation.Contains("has broken");
 
     private void Plan()
     {

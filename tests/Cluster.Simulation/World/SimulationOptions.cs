@@ -81,6 +81,9 @@ internal sealed record SimulationOptions
     /// </summary>
     public bool? Moves { get; init; }
 
+    /// <summary>A list with pages is renamed while a move scans its shard. Null: in half of the runs with moves.</summary>
+    public bool? Renames { get; init; }
+
     /// <summary>An unsafe recovery continues with one node. The excluded nodes return later.</summary>
     public bool? Recovers { get; init; }
 

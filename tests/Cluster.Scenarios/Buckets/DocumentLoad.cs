@@ -16,10 +16,10 @@ internal sealed class DocumentLoad : IAsyncDisposable
     private volatile bool _stopped;
     private int _lastId;
 
-    public DocumentLoad(Member[] nodes)
+    public DocumentLoad(Member[] nodes, TimeSpan? pace = null)
     {
         _acknowledged = [.. nodes.Select(_ => new ConcurrentQueue<int>())];
-        _running = Task.WhenAll(nodes.Zip(_acknowledged, WriteAsync));
+        _running = Task.WhenAll(nodes.Zip(_acknowledged, (node, ids) => WriteAsync(node, ids, pace ?? TimeSpan.FromMilliseconds(50))));
     }
 
     /// <summary>The acknowledged writes through each node.</summary>
@@ -44,9 +44,9 @@ internal sealed class DocumentLoad : IAsyncDisposable
         await _running;
     }
 
-    private async Task WriteAsync(Member node, ConcurrentQueue<int> acknowledged)
+    private async Task WriteAsync(Member node, ConcurrentQueue<int> acknowledged, TimeSpan interval)
     {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        using var pace = new PeriodicTimer(interval);
         while (!_stopped && await pace.WaitForNextTickAsync())
         {
             int id = Interlocked.Increment(ref _lastId);

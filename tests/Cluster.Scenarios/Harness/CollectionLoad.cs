@@ -16,7 +16,8 @@ internal sealed class CollectionLoad : ClientLoad
         new("EVAL return(redis.call('lpush',KEYS[1],ARGV[1])) 1 scripted @", "LRANGE scripted 0 -1"),
     ];
 
-    public CollectionLoad(IEnumerable<int> ports) : base(ports, TimeSpan.FromMilliseconds(20)) => Begin(_kinds.Length);
+    public CollectionLoad(IEnumerable<int> ports, TimeSpan? pace = null) : base(ports, pace ?? TimeSpan.FromMilliseconds(20)) =>
+        Begin(_kinds.Length);
 
     /// <summary>The acknowledged writes of each kind.</summary>
     public int[] Counts => [.. _kinds.Select(kind => kind.Acknowledged.Count)];

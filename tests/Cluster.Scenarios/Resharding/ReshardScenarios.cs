@@ -16,6 +16,9 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly int Megabytes = Scale.Long ? 2_000 : 3;
 
+    /// <summary>Between a client's writes, or null for its default. Faster ones leave a small machine no time for the copies.</summary>
+    private static readonly TimeSpan? Pace = Scale.Long ? TimeSpan.FromMilliseconds(400) : null;
+
     private readonly Folder _store = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<DateTime> _moments = [];
@@ -107,9 +110,10 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         string addresses = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
         using LibrarySession dotnet = new("StackExchange.Redis cluster", new StackExchangeClient($"{addresses},name=session:per-node")),
             ioredis = new("ioredis cluster", new ScriptedClient("node", "session.js", "ioredis-cluster", ports));
-        await using var mixed = await MixedLoad.StartAsync(cluster, "mixed", seed: 1, TimeSpan.FromMilliseconds(150), History());
-        await using var collections = new CollectionLoad(ports);
-        var (rows, documents) = (new LedgerLoad(first), new DocumentLoad(first));
+        await using var mixed = await MixedLoad.StartAsync(cluster, "mixed", seed: 1, Pace ?? TimeSpan.FromMilliseconds(150), History());
+        await using var collections = new CollectionLoad(ports, Pace);
+        await using var events = new EventLoad(ports, Pace ?? TimeSpan.FromMilliseconds(150));
+        var (rows, documents) = (new LedgerLoad(first, Pace), new DocumentLoad(first, Pace));
         await using (rows)
         await using (documents)
         {
@@ -122,23 +126,25 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
             await mixed.MoreAsync(100);
         }
 
-        await Task.WhenAll(mixed.StopAsync(), collections.StopAsync());
+        await Task.WhenAll(mixed.StopAsync(), collections.StopAsync(), events.StopAsync());
         var tally = new Tally();
         await mixed.JudgeAsync(first[1], tally);
         using var client = first[2].Connect();
         await collections.VerifyAsync(client);
+        await events.VerifyAsync(client);
         await documents.VerifyAsync(first[0]);
         foreach (string[] keys in dotnet.Acknowledged.Concat(ioredis.Acknowledged).Chunk(1_000))
             Assert.Equal(keys, (await client.AnswerAsync(["MGET", .. keys])).Items!.Select(value => value.Text));
         string replica = await SqliteApi.ReplicaAsync(first[0], (await SqliteApi.WriteAsync(first, "PRAGMA user_version = 1")).Item2);
         LedgerLoad.AssertHas(replica, rows.Acknowledged.Select(row => row.Id));
         Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
-        Note($"{collections.Acknowledged} elements, {rows.Acknowledged.Length} rows, {documents.Counts.Sum()} documents; {tally}");
+        Note($"{collections.Acknowledged} elements, {events.Acknowledged} events, {rows.Acknowledged.Length} rows, "
+            + $"{documents.Counts.Sum()} documents; {tally}");
     }
 
     private async Task WriteThroughAsync(LibrarySession session, Task steps)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        using var timer = new PeriodicTimer(Pace ?? TimeSpan.FromMilliseconds(100));
         int batches = 0, failed = 0;
         for (; await timer.WaitForNextTickAsync() && !steps.IsCompleted; batches++) failed += await session.WriteAsync(12) ? 0 : 1;
         Note($"{session.Name}: {failed} of {batches} batches had an error; afterwards {await session.WriteThroughAsync(steps)}");

@@ -22,7 +22,8 @@ internal sealed class LedgerLoad : IAsyncDisposable
     private volatile bool _stopped;
     private long _lastId;
 
-    public LedgerLoad(Member[] nodes) => _running = Task.WhenAll(nodes.Select(node => Task.Run(() => RunAsync(node))));
+    public LedgerLoad(Member[] nodes, TimeSpan? pace = null) =>
+        _running = Task.WhenAll(nodes.Select(node => Task.Run(() => RunAsync(node, pace ?? TimeSpan.FromMilliseconds(20)))));
 
     public AcknowledgedRow[] Acknowledged => [.. _acknowledged];
 
@@ -38,9 +39,9 @@ internal sealed class LedgerLoad : IAsyncDisposable
         await _running;
     }
 
-    private async Task RunAsync(Member node)
+    private async Task RunAsync(Member node, TimeSpan interval)
     {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        using var pace = new PeriodicTimer(interval);
         while (!_stopped && await pace.WaitForNextTickAsync())
         {
             try

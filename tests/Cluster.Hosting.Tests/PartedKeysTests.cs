@@ -14,15 +14,17 @@ public sealed class PartedKeysTests
     [InlineData("SEPARATE 1", "MOVE", "MOVE a 1")]
     [InlineData("SEPARATE 1", "COPY", "COPY a a DB 1")]
     [InlineData("2", "SORT", "SORT b BY nosort GET *")]
-    [InlineData("2", "DBSIZE", "MULTI", "DBSIZE", "EXEC")]
+    [InlineData("2", "MULTI", "MULTI", "SET a 1", "SELECT 1", "DBSIZE", "EXEC")]
+    [InlineData("2", "MULTI", "MULTI", "SET a 1", "EVAL \"return(redis.call('EXISTS','b'))\" 0", "EXEC")]
     [InlineData("2", "EVAL", "EVAL \"return #redis.call('KEYS', '*')\" 0")]
     [InlineData("2", "EVAL", $"EVAL \"{LongLoop} return redis.call('EXISTS', 'a')\" 1 b")]
     public async Task A_command_that_would_fail_afterwards_cancels_the_move(string goal, string name, params string[] commands) =>
-        Assert.Matches($"state=cancelled .*client's {name} has used keys", await RepeatDuringMoveAsync(goal, commands));
+        Assert.Matches($"state=cancelled .*client's {name} has used", await RepeatDuringMoveAsync(goal, commands));
 
     [Fact]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
-        "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0"));
+        "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0",
+        "SELECT 0", "MULTI", "SET a 1", "EVAL \"return(redis.call('EXISTS','{a}x'))\" 0", "EXEC"));
 
     /// <summary>Returns the status of the ended move. No command may get an error.</summary>
     private static async Task<string> RepeatDuringMoveAsync(string goal, params string[] commands)

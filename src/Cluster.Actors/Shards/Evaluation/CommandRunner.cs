@@ -64,6 +64,7 @@ internal sealed class CommandRunner(StagedKeys staged, ReplyLimiter limiter, Act
     public bool TryRun(CommandBatch batch, int index, out ReplyDependency dependency)
     {
         dependency = ReplyDependency.None;
+        staged.Nested.Begin(batch, index);
         try
         {
             if (batch[index].Kind == CommandKind.Transaction) return TryRunTransaction(batch, index, ref dependency);

@@ -9,7 +9,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     private readonly List<int> _keys = [];
     private Permissions? _caller;
     private byte[] _encodedCaller = [];
-    private (CommandBatch Batch, int Index) _call;
+    private ReviewedCommand _reviewed;
 
     /// <summary>The script's client has a cache, so it must learn which keys are read.</summary>
     public bool ReportsReads { get; set; }
@@ -19,12 +19,14 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     public bool IsReviewed => Move is { Phase: MovePhase.Moving };
 
     /// <summary>The running command needs those keys, which it may not have declared.</summary>
-    public void Review(KeyRange keys) => Move?.Review(_call.Batch, _call.Index, keys);
+    public void Review(KeyRange keys) => Move?.Review(ref _reviewed, keys);
+
+    /// <summary>A client's command begins. Those in a transaction or script run in its shard, whatever their own keys are.</summary>
+    public void Begin(CommandBatch batch, int index) => _reviewed = new ReviewedCommand(batch, index);
 
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
     public void RunFor(CommandBatch batch, int index)
     {
-        _call = (batch, index);
         var permissions = batch.CallerOf(index);
         if (permissions.SequenceEqual(_encodedCaller)) return;
         _caller = permissions.IsEmpty ? null : Permissions.Decode(permissions);

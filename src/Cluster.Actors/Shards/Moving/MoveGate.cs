@@ -4,6 +4,9 @@ using Cluster.Storage.Sessions;
 
 namespace Cluster.Actors.Shards;
 
+/// <param name="Allowed">The keys that it can use after the move, once they are known. Finding them hashes all that it declares.</param>
+internal readonly record struct ReviewedCommand(CommandBatch Batch, int Index, KeyRange? Allowed = null);
+
 /// <summary>
 /// What a shard's phase allows its clients (docs/design/moves.md). Owned by the shard's actor.
 /// M31: from the append of a pause on, the leader evaluates nothing. It sends commands away only once the seal is committed.
@@ -102,11 +105,16 @@ internal sealed class MoveGate
     }
 
     /// <summary>The command needs those keys, which it may not have declared. A worker may call it too: it only sets a text.</summary>
-    public void Review(CommandBatch batch, int index, KeyRange keys)
+    public void Review(ref ReviewedCommand command, KeyRange keys)
     {
-        if (MapToReview() is not { } map || CommandHome.NameOf(batch, index) is not { } name) return;
-        if (CommandHome.Of(batch, index, map, _shard) is var home && (home < 0 || !map[home].Keys.Contains(keys)))
-            Objection = $"a client's {name} has used keys that would be in another shard (database {batch[index].Database})";
+        if (MapToReview() is not { } map) return;
+        var (batch, index, known) = command;
+        known ??= CommandHome.NameOf(batch, index) is null ? KeyRange.All
+            : CommandHome.Of(batch, index, map, _shard) is >= 0 and var home ? map[home].Keys
+            : default(KeyRange);
+        command = command with { Allowed = known };
+        if (!known.Value.Contains(keys))
+            Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which would not be in its shard";
     }
 
     private ShardMap? MapToReview() =>

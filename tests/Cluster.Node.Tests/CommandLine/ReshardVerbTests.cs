@@ -96,6 +96,7 @@ public sealed class ReshardVerbTests : IDisposable
     [Theory]
     [InlineData("4 --split 1", "one goal")]
     [InlineData("four", "expected a number of shards")]
+    [InlineData("cancel", "Did you mean `--cancel`?")]
     [InlineData("--dry-run", "needs a goal")]
     [InlineData("4 --cancel", "takes no goal")]
     [InlineData("--dryrun", "Did you mean `--dry-run`?")]

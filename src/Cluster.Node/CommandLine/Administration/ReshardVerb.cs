@@ -84,7 +84,15 @@ internal sealed class ReshardVerb
             if (count.StartsWith("--", StringComparison.Ordinal))
                 throw new NodeRefusedException(UsageError.OfOption(parsed.CommandResult.Command, count));
             if (!int.TryParse(count, out _))
-                throw new NodeRefusedException($"expected a number of shards, got '{count}'. See `cluster reshard --help`.");
+            {
+                throw new NodeRefusedException($"expected a number of shards, got '{count}'. " + count.ToLowerInvariant() switch
+                {
+                    "status" => "`cluster reshard` alone shows the status.",
+                    "cancel" or "split" or "separate" or "join" or "whole" or "spread" => $"Did you mean `--{count.ToLowerInvariant()}`?",
+                    _ => "See `cluster reshard --help`.",
+                });
+            }
+
             goals.Add([count]);
         }
 

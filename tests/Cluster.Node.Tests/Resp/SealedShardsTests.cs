@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -40,6 +41,42 @@ public sealed class SealedShardsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task DBSIZE_does_not_count_a_later_write_of_its_pipeline()
+    {
+        await MeetSealAsync("DBSIZE\r\nSET a 1\r\n", 0);
+        Assert.Equal((":0", "+OK"), (await _client.ReplyAsync(), await _client.ReplyAsync()));
+        Assert.Equal("$1|1", await _client.CallAsync("GET", "a"));
+    }
+
+    [Theory, InlineData(true, ":3"), InlineData(false, ":0")]
+    public async Task DBSIZE_by_node_counts_the_child_once_if_the_node_leads_it(bool leadsChild, string count)
+    {
+        for (int shard = 0; shard < 3; shard++)
+            _shards.Directory[shard].Leadership = new(1, shard < 2 || leadsChild ? _client.Services.NodeId : Guid.NewGuid());
+        _shards.Put(2, "a", "b", "c");
+        Assert.Equal("+OK", await _client.CallAsync("CLUSTER", "SCOPE", "NODE"));
+        await MeetSealAsync("DBSIZE\r\n", 0, 1);
+        Assert.Equal(count, await _client.ReplyAsync());
+    }
+
+    [Fact]
+    public async Task A_scan_by_node_includes_the_children_of_a_shard_that_the_node_has_led()
+    {
+        var map = ShardMap.Initial(2);
+        var shards = new FakeShards(map.WithMoveTo(RangePlanner.Plan(map, 1, new(MoveGoal.Split, 1)).Ranges).Finished);
+        await using var client = new RespClient(shards);
+        for (int shard = 0; shard < 4; shard++)
+        {
+            shards.Directory[shard].Leadership = new(1, shard % 2 == 1 ? client.Services.NodeId : Guid.NewGuid());
+            shards.Directory[shard].State = shard % 2 == 1 ? ShardState.Leading : ShardState.Replicating;
+            shards.Put(shard, $"of-{shard}");
+        }
+
+        Assert.Equal("+OK", await client.CallAsync("CLUSTER", "SCOPE", "NODE"));
+        Assert.Equal("*2|$4|of-2|$4|of-3", await client.CallAsync("KEYS", "*"));
+    }
+
+    [Fact]
     public async Task Rerouted_reads_go_in_small_batches()
     {
         await MeetSealAsync(string.Concat(Enumerable.Repeat("GET a\r\n", 40)), 1);
@@ -54,6 +91,19 @@ public sealed class SealedShardsTests : IAsyncLifetime
         await MeetSealAsync("KEYS *\r\nSET a 1\r\n", 0);
         Assert.Equal("*1|$1|b", await _client.ReplyAsync());
         Assert.Equal("+OK", await _client.ReplyAsync());
+    }
+
+    [Fact]
+    public async Task A_scan_that_goes_on_at_a_node_which_has_not_heard_of_the_seal_still_visits_the_children()
+    {
+        var moving = ShardMap.Initial(3);
+        moving = moving.WithMoveTo(RangePlanner.Plan(moving, 1, new(MoveGoal.Split, 0)).Ranges);
+        FakeShards informed = new(moving.Finished), behind = new(moving);
+        for (int shard = 1; shard < 5; shard++) Array.ForEach([informed, behind], node => node.Put(shard, $"of-{shard}"));
+        await using RespClient first = new(informed), later = new(behind);
+        List<string[]> pages = [(await first.CallAsync("SCAN", "0")).Split('|')];
+        while (pages[^1][2] != "0") pages.Add((await later.CallAsync("SCAN", pages[^1][2])).Split('|'));
+        Assert.Equal(["of-1", "of-2", "of-3", "of-4"], pages.Select(page => page[^1]));
     }
 
     [Fact]

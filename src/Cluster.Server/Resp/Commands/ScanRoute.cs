@@ -9,7 +9,8 @@ namespace Cluster.Node.Resp;
 ///   I1 it includes shards without a known leader, and those that the client's map may still show as its own;
 ///   I2 a node scans all shards if it leads nothing, or if the map may be older than its restart: it has forgotten what it led;
 ///   I3 a scan during which any term changes starts again over all shards. The cursor's scope is a checksum of the terms;
-///   I4 a scan whose shard was moved goes on with the next number. Children have higher ones, so it repeats keys but misses none.
+///   I4 a scan whose shard was moved goes on with the next number. Children have higher ones, so it repeats keys but misses none;
+///   I5 any other client may continue at a node that does not know those children yet. So its scope names the newest shards' move.
 /// </summary>
 /// <param name="isClusterWide">It ignores the client's scope.</param>
 /// <param name="slot">It visits only the shard of this hash slot.</param>
@@ -20,19 +21,24 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
 
     private ShardDirectory Directory => router.Backend!.Directory;
 
+    private bool IsByNode => (!isClusterWide && router.Session.HasNodeScope) || router.Map.Moves == 0;
+
     private int? OnlyShard => router.OnlyShard ?? (slot is { } only ? router.Map.ShardOf(router.Database, only) : null);
 
     /// <summary>The cursor for this step, and the one to continue from when its shard is finished.</summary>
     public (ScanCursor At, ScanCursor AfterShard) From(ScanCursor given)
     {
-        // A cursor in a planned shard comes from a node that knows of the seal already.
-        var map = router.Map.Is(given.Shard, ShardLife.Planned) ? router.Map.Finished : router.Map;
+        var map = router.Map;
+        // Such a cursor comes from a node that knows of the seal already.
+        if (map.Is(given.Shard, ShardLife.Planned) || (!IsByNode && IsAhead(given.Scope, map) && given.Scope == ScopeOf(map.Finished)))
+            map = map.Finished;
         if ((map.OnlyShardOf(router.Database) ?? (slot is { } one ? map.ShardOf(router.Database, one) : null)) is { } only)
             return (given.Shard == only ? given with { Scope = 0 } : new ScanCursor(0, 0, only), default);
         var at = given == default ? First() : given;
-        if (at.Scope != 0 && at.Scope != TermChecksum()) at = default; // I3
+        if (IsByNode ? at.Scope != 0 && at.Scope != TermChecksum() : IsAhead(at.Scope, map)) at = default; // I3, I5
         if (!Visits(map, at.Shard))
             at = StartOf(map, at.Shard, scope: 0) is var next && next != default ? next : StartOf(map, 0, scope: 0); // I4
+        if (!IsByNode) at = at with { Scope = ScopeOf(map) };
         return (at, StartOf(map, at.Shard + 1, at.Scope));
     }
 
@@ -43,6 +49,12 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
 
     /// <summary>The database is whole in a shard that the client scans at another node.</summary>
     public bool IsLeftToOthers => OnlyShard is { } only && First().Scope != 0 && !Includes(only);
+
+    private static int ScopeOf(ShardMap map) => map[map.Serving[^1]].BornIn is > 0 and var move ? 1 + move % ScanCursor.ScopeMax : 0;
+
+    /// <summary>The scopes of moves wrap around.</summary>
+    private static bool IsAhead(int scope, ShardMap map) => scope != 0 && ScopeOf(map) is var own
+        && (own == 0 || (scope - own + ScanCursor.ScopeMax) % ScanCursor.ScopeMax is > 0 and <= ScanCursor.ScopeMax / 2);
 
     private ScanCursor First()
     {
@@ -60,14 +72,29 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
     private ScanCursor StartOf(ShardMap map, int firstShard, int scope)
     {
         for (int shard = firstShard; shard < map.Shards.Length; shard++)
-            if (Visits(map, shard) && (scope == 0 || Includes(shard))) return new ScanCursor(0, 0, shard, scope);
+            if (Visits(map, shard) && (scope == 0 || !IsByNode || Includes(shard))) return new ScanCursor(0, 0, shard, scope);
         return default;
     }
 
     private bool Includes(int shard) => // I1
         router.Leads(shard)
         || Directory[shard].Leadership.Leader is null
-        || Directory[shard].LedUntil >= router.Session.MapSeenAt - (Directory[shard].HasLedKeys ? MapAgeMillisMax : 0);
+        || HasLed(shard);
+
+    /// <summary>The client's map may still show a parent in the shard's place.</summary>
+    private bool HasLed(int shard)
+    {
+        for (int earlier = router.Map[shard].BornIn == 0 ? shard : 0; earlier <= shard; earlier++)
+        {
+            if (Directory[earlier].LedUntil >= router.Session.MapSeenAt - (Directory[earlier].HasLedKeys ? MapAgeMillisMax : 0)
+                && (earlier == shard || IsAncestor(router.Map[earlier], router.Map[shard])))
+                return true;
+        }
+
+        return false;
+
+        static bool IsAncestor(MappedShard old, MappedShard heir) => old.LeftIn > old.BornIn && old.Keys.Overlaps(heir.Keys);
+    }
 
     private int TermChecksum()
     {

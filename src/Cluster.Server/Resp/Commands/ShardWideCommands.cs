@@ -12,8 +12,9 @@ internal static class ShardWideCommands
     {
         if (router.TryCollect(WholeShardCommands.Size, arguments)) return;
         PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.CountsPerNode);
-        if (router.Session.CountsPerNode) router.Round.EndSum();
-        else router.Round.EndCount();
+        router.Round.EndCount(router.Session.CountsPerNode ? router.Leads : null);
+        // A count that is repeated after the seal must not see the later commands.
+        if (router.Map.IsMoving) router.Round.SealUntilAnswered();
     }
 
     /// <summary>FLUSHALL and FLUSHDB write one record per shard whatever its size, so ASYNC and SYNC are the same.</summary>

@@ -4,12 +4,13 @@ using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
 
-// KEYS and RANDOMKEY. KEYS is a series of scans, which the connection's writer runs. No shard waits for it.
+// KEYS, DBSIZE and RANDOMKEY. KEYS is a series of scans, which the connection's writer runs. No shard waits for it.
 internal sealed partial class ReplyRound
 {
     private const int KeysPerScan = 10_000;
 
     private KeyListing? _listing;
+    private Func<int, bool>? _isCounted;
 
     private sealed record KeyListing(int Database, byte[] Pattern, int[] Shards, TimeSpan TimeMax, int? Slot, long? Most);
 
@@ -22,6 +23,13 @@ internal sealed partial class ReplyRound
         ArgumentBytes += pattern.Length;
         _plans.Add(new Plan(PlanKind.Keys, 0, 0));
         SealForStreaming();
+    }
+
+    /// <param name="isCounted">Chooses the shards of a recount, or null for all.</param>
+    public void EndCount(Func<int, bool>? isCounted)
+    {
+        _isCounted = isCounted;
+        EndParts(PlanKind.Count);
     }
 
     /// <summary>The parts are each shard's count and its random key, in turn.</summary>
@@ -86,7 +94,7 @@ internal sealed partial class ReplyRound
         var first = PartOf(plan, 0);
         var (map, counts) = (_router!.Map, _batches[first.Batch]);
         if (Enumerable.Range(0, plan.Count).All(i => map.Is(_shards[PartOf(plan, i).Batch], ShardLife.Serving))) return;
-        // Shards that still serve have run the later commands of the pipeline, so their counts stay.
+        // The counts of shards that still serve stay.
         List<int> asked = [];
         for (int i = 0; i < plan.Count; i++)
         {
@@ -98,6 +106,7 @@ internal sealed partial class ReplyRound
         if (counts.ReplyTo(first.Index).Kind != ReplyKind.Integer) return;
         foreach (int shard in ShardsOf(map, counts[first.Index].Database, slot: null).Except(asked))
         {
+            if (_isCounted?.Invoke(shard) == false) continue;
             var batch = CommandBatch.Rent();
             (batch.Owner, batch.Database) = (this, counts[first.Index].Database);
             batch.Add(CommandKind.Count);

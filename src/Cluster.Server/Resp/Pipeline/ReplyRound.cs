@@ -154,8 +154,6 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public void EndSum() => EndParts(PlanKind.Sum);
 
     /// <summary>The sum of the sizes of all shards of a database.</summary>
-    public void EndCount() => EndParts(PlanKind.Count);
-
     public void EndArray() => EndParts(PlanKind.Array);
 
     public void EndAllOk() => EndParts(PlanKind.AllOk);
@@ -308,7 +306,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         _plans.Clear();
         _parts.Clear();
         _scans.Clear();
-        _listing = null;
+        (_listing, _isCounted) = (null, null);
         LastStep = null;
         if (_parts.Capacity > KeptEntriesMax) _parts.Capacity = _batches.Capacity = _shards.Capacity = 0;
         if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;

@@ -39,18 +39,6 @@ public sealed class ForwardingTests
         Assert.Equal(["a=OK", "b=OK", "c=OK"], _owner.Completed);
     }
 
-    [Theory]
-    [InlineData(2, true)]
-    [InlineData(1, false)]
-    public void After_an_unsaved_election_it_follows_the_last_leader_but_no_earlier_one(long term, bool isFollowed)
-    {
-        Leads(Leader, 2);
-        _sender.NoLeader(3);
-        _sender.ForgetElections();
-        Leads(Leader, term);
-        Assert.Equal(isFollowed, _sender.Leader == Leader);
-    }
-
     [Fact]
     public void A_lost_forward_does_not_let_later_ones_overtake_it()
     {

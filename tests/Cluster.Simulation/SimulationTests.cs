@@ -28,8 +28,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(Replay(seed).BlocksZeroed > 0);
 
     [Fact]
-    public void A_lost_folder_whose_giving_up_was_saved_late_does_not_block_a_roll_call() =>
-        Assert.True(Replay(310310).FoldersLost > 1);
+    public void A_repair_whose_sync_has_failed_is_repeated_after_a_crash() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 5004136 }) is { BlocksZeroed: > 0, SyncFailures: > 0 });
 
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>

@@ -211,6 +211,36 @@ public sealed class PlacementFollowTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_lost_folder_whose_giving_up_was_saved_late_does_not_block_a_roll_call()
+    {
+        using var shards = BornOnTheFirst(nodes: 2);
+        var (caller, lost) = (shards.Nodes[0], shards.Nodes[1]);
+        await Place(shards, [0, 1]);
+        await caller.Kill();
+        await lost.Kill();
+        Directory.Delete(lost.ShardFolder, recursive: true);
+        lost.Start();
+        await Until(() => lost.Cell.State == ShardState.Fenced);
+        Publish(shards, [0, 1]);
+        shards.Network.Reconnect(caller.Id);
+        Assert.Equal(Holding.LostFolder, await CallAsync());
+
+        var (state, saved) = (lost.StateFile.Find(0)!.Value, new TaskCompletionSource<Exception?>());
+        lost.StateFile.Save(0, state with { Incarnation = -state.Incarnation }, failure => Task.Run(() => saved.SetResult(failure)));
+        Assert.Null(await saved.Task.WaitAsync(Patience));
+        Assert.Equal(Holding.Nothing, await CallAsync());
+
+        Task<Holding> CallAsync()
+        {
+            var holding = new TaskCompletionSource<Holding>(TaskCreationOptions.RunContinuationsAsynchronously);
+            shards.Network.Passes = (_, _, message) =>
+                message is not RollCallMessage { Kind: RollCallKind.Answer } answer || holding.TrySetResult(answer.Standing.Holding);
+            lost.Actor!.Tell(new ShardInbound(caller.Id, new RollCallMessage(RollCallKind.Call, 1, default, [], [])));
+            return holding.Task.WaitAsync(Patience);
+        }
+    }
+
+    [Fact]
     public async Task A_leader_reports_a_removed_replica_until_the_removal_is_committed()
     {
         using var shards = BornOnTheFirst(nodes: 3);

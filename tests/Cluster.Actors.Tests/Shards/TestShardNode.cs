@@ -46,6 +46,8 @@ internal sealed class TestShardNode : IDisposable
     /// <summary>The store as the actor has it; another one after a snapshot or a failed sync.</summary>
     public ShardStore Store => _local!.Store;
 
+    public NodeStateFile StateFile => _local!.Options.StateFile;
+
     public IActorRef? Actor { get; private set; }
 
     /// <summary>Compares the node's clock with those of its peers.</summary>

@@ -109,16 +109,20 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
             // A descriptor of its own: a sync on the writer's could take an error that the writer must see.
             using (var target = files.Open(Path, FileOpening.Write))
             {
+                List<(long Offset, byte[] Bytes)> replaced = [];
                 Span<byte> stored = stackalloc byte[PageBytes];
                 (var writesAll, range.IsUnsynced) = (range.IsUnsynced, true);
                 for (int at = 0, count; at < bytes.Length; at += count)
                 {
                     count = RestOfPage(extent.Start + at, bytes.Length - at);
-                    if (writesAll || !TryFill(extent.Start + at, stored[..count], out _) || !bytes[at..].StartsWith(stored[..count]))
-                        target.Write(extent.Start + at, bytes.Slice(at, count));
+                    if (!TryFill(extent.Start + at, stored[..count], out _) || !bytes[at..].StartsWith(stored[..count]))
+                        replaced.Add((extent.Start + at, stored[..count].ToArray()));
+                    else if (!writesAll)
+                        continue;
+                    target.Write(extent.Start + at, bytes.Slice(at, count));
                 }
 
-                target.Sync();
+                SyncOrUndo(target, replaced);
                 range.IsUnsynced = false;
             }
 
@@ -145,6 +149,21 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
         lock (_gate)
             _isRetired = true;
         damage.Withdraw(this, from: 0);
+    }
+
+    /// <summary>After a failed sync the repair may be only in the page cache, and hide the damage from the next process.</summary>
+    private static void SyncOrUndo(IDataFile target, List<(long Offset, byte[] Bytes)> replaced)
+    {
+        try
+        {
+            target.Sync();
+        }
+        catch (StorageFailedException)
+        {
+            foreach (var (offset, bytes) in replaced)
+                target.Write(offset, bytes);
+            throw;
+        }
     }
 
     private static int RestOfPage(long offset, int most) => Math.Min(most, PageBytes - (int)(offset % PageBytes));

@@ -36,7 +36,8 @@ public class HostingTests(SharedNode shared)
         await host.StartAsync();
         var (system, health) = (host.Services.GetRequiredService<ActorSystem>(), host.Services.GetRequiredService<HealthCheckService>());
         Akka.Cluster.Cluster.Get(system).Join(Akka.Cluster.Cluster.Get(system).SelfAddress);
-        ActorRegistry.For(system).Get<Recorder>().Tell("start");
+        // The entity can recover before its shard hands it this message, so the message must cause no reply.
+        ActorRegistry.For(system).Get<Recorder>().Tell(new Action<Recorder>(_ => { }));
         Assert.True(await (await started.Task.WaitAsync(Client.Patience)).PersistAsync("x"));
         Assert.False(await LeaseProvider.Get(system).GetLease("test-shard-type-0", ReplicatedPersistence.LeaseId, "other").Acquire());
         await Client.EventuallyAsync(async () => Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status));

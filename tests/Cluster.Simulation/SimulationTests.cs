@@ -31,6 +31,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_repair_whose_sync_has_failed_is_repeated_after_a_crash() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 5004136 }) is { BlocksZeroed: > 0, SyncFailures: > 0 });
 
+    [Fact]
+    public void The_snapshot_for_a_removed_replica_does_not_keep_a_damaged_segment() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 6010432 }) is { BlocksZeroed: > 0, SnapshotsBegun: > 0 });
+
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
         Assert.True(Replay(seed).FieldsExpired > 0);

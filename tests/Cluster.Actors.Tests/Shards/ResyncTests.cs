@@ -87,6 +87,20 @@ public sealed partial class ResyncTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_former_leader_releases_its_snapshot_once_the_receiver_follows_the_new_one()
+    {
+        using var shards = WithShortLog();
+        var away = await LeaveBehind(shards);
+        shards.Network.Passes = (_, to, message) => to != away.Id || message is not SnapshotAnswer;
+        away.Start();
+        await Until(() => shards.Nodes.Any(n => n.Cell.SnapshotsSent > 0));
+        await MoveLeader(shards.Nodes.First(n => n != away && n != shards.Leader));
+        shards.Network.Passes = null;
+        await ServesAll(shards, away);
+        await Until(() => shards.Nodes.All(n => n.Cell.SnapshotsSent == 0));
+    }
+
+    [Fact]
     public async Task An_outage_within_the_retained_log_needs_no_snapshot()
     {
         using var shards = WithShortLog();

@@ -10,8 +10,8 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 /// <remarks>
 /// Invariants:
-/// Q1 The log is pinned before the snapshot's files are held (S14). The pin ends when the receiver acknowledges the
-/// snapshot's end, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
+/// Q1 The log is pinned before the snapshot's files are held (S14). The pin ends when the receiver acknowledges the snapshot's end to any
+/// leader or is removed, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
 /// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and starts over.
 /// </remarks>
 internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration,
@@ -138,6 +138,11 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
                     session.To, SilenceMicros / 1_000_000);
                 End(session, core);
             }
+            else if (!IsNeeded(session, core))
+            {
+                journal.Info("{Node} no longer needs its snapshot", session.To);
+                End(session, core);
+            }
             else if (now >= session.DueAt)
             {
                 session.Schedule();
@@ -175,6 +180,20 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
 
         return null;
+    }
+
+    /// <summary>Only the leader gets acknowledgements. A former one learns of the receiver's progress from its slot.</summary>
+    private bool IsNeeded(SnapshotSession session, ReplicaCore core)
+    {
+        if (!core.Configuration.TryFind(session.To, out var member)) return false;
+        if (core.IsLeading || session.Lease is not { } lease) return true;
+        foreach (var slot in store.ReplicationSlots.Committed.Slots)
+        {
+            if (slot.Node == member.Node && slot.Incarnation == member.Incarnation && slot.Confirmed.Flushed >= lease.Manifest.Last)
+                return false;
+        }
+
+        return true;
     }
 
     private void Begin(Guid to, SnapshotRequest request, long now)

@@ -35,6 +35,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void The_snapshot_for_a_removed_replica_does_not_keep_a_damaged_segment() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 6010432 }) is { BlocksZeroed: > 0, SnapshotsBegun: > 0 });
 
+    [Fact]
+    public void A_resync_goes_on_after_its_receiver_restarts_with_an_earlier_clock() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 7005981 }) is { ClockJumps: > 0, SnapshotsInstalled: > 0 });
+
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
         Assert.True(Replay(seed).FieldsExpired > 0);

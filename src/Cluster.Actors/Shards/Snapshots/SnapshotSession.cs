@@ -43,6 +43,9 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
 
     public long BeganAt { get; init; }
 
+    /// <summary>The stream that is being served. Used only by the shard.</summary>
+    public long Stream => _stream;
+
     /// <summary>Bytes that went out, all streams together. Thread-safe.</summary>
     public long BytesSent => Interlocked.Read(ref _bytesSent);
 
@@ -73,14 +76,14 @@ internal sealed class SnapshotSession(int shard, Guid to, ShardServices services
     {
         lock (_gate)
         {
-            if (request.Stream > _stream)
+            if (request.Stream != _stream)
             {
                 if (request.Snapshot != Guid.Empty && request.Snapshot != _lease?.Manifest.Id) return false;
                 _stream = request.Stream;
                 _seek = request.Snapshot == Guid.Empty ? SnapshotPosition.Start : request.Position;
                 _sent = _acknowledged = 0;
             }
-            else if (request.Stream == _stream)
+            else
             {
                 _acknowledged = Math.Max(_acknowledged, Math.Min(request.ReceivedBytes, _sent));
             }

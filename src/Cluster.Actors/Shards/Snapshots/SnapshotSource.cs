@@ -13,6 +13,7 @@ namespace Cluster.Actors.Shards;
 /// Q1 The log is pinned before the snapshot's files are held (S14). The pin ends when the receiver acknowledges the snapshot's end to any
 /// leader or is removed, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
 /// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and starts over.
+/// Q3 A receiver numbers its streams from its clock, which can go back at a restart. So a lower number replaces a silent stream.
 /// </remarks>
 internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration,
     IShardMailbox mailbox, IShardJournal journal) : IDisposable
@@ -22,6 +23,9 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
 
     /// <summary>A receiver that sends nothing for this long throttles no writes. It is unreachable or is verifying its copy.</summary>
     private const long PaceSilenceMicros = 5_000_000;
+
+    /// <summary>Q3. Less than the interval at which a receiver repeats its request.</summary>
+    private const long StreamSilenceMicros = 1_000_000;
 
     private readonly List<SnapshotSession> _sessions = [];
     private long _bytesSentBefore;
@@ -63,6 +67,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
             return;
         }
 
+        if (request.Stream < session.Stream && now - session.HeardAt < StreamSilenceMicros) return;
         session.HeardAt = now;
         session.ReceiverCommit = request.Commit;
         if (session.Lease is { } lease && request.Snapshot == Guid.Empty

@@ -93,7 +93,9 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         _world.Trace(this, $"error: {text}: {cause?.Message}");
 
         // The operator does what the alarm says, where the shard cannot heal. The checks still allow no committed record to go.
-        Local.AcceptsLoss |= text.Contains("--accept-loss", StringComparison.Ordinal) && _world.Faults.MayNeedOperator(Shard);
+        // Nodes that an unsafe recovery has excluded get no such help: its survivor may have had the only copy.
+        Local.AcceptsLoss |=
+            text.Contains("--accept-loss", StringComparison.Ordinal) && Node.IsCurrent && _world.Faults.MayNeedOperator(Shard);
         bool isExpected = cause is null
             or StorageFailedException
             or ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }

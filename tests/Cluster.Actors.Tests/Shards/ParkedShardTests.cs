@@ -2,6 +2,7 @@ using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Integrity;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -83,6 +84,24 @@ public sealed class ParkedShardTests : ShardTestKit
         shards.Network.Isolate(leader.Id);
         var late = new ShardInbound(leader.Id, new LeaderNotice { Term = Term.None, SentAt = 1 });
         foreach (var node in shards.Nodes.Where(n => n != leader)) node.Actor!.Tell(late, ActorRefs.NoSender);
+        await UntilHolds(() => Assert.Contains(shards.Nodes, n => n != leader && n.Cell.State == ShardState.Leading));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_message_about_repairs_or_waiters_does_not_prevent_a_parked_shards_failover(bool isRepair)
+    {
+        using var shards = Idle(out var parking);
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
+        await AllParked(shards);
+        var leader = await LeaderOf(shards);
+        shards.Network.Isolate(leader.Id);
+        var query = new RepairQuery(RepairQueryKind.Records, Lsn.First, Lsn.First, BytesMax: 1024);
+        foreach (var node in shards.Nodes.Where(n => n != leader))
+        {
+            parking.Of(node.Id).Disturb(0);
+            node.Actor!.Tell(new ShardInbound(leader.Id, isRepair ? new RepairRequest(query) : new WaitersWoken([])), ActorRefs.NoSender);
+        }
+
         await UntilHolds(() => Assert.Contains(shards.Nodes, n => n != leader && n.Cell.State == ShardState.Leading));
     }
 

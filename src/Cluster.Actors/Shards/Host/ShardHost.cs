@@ -160,10 +160,13 @@ internal sealed class ShardHost
         }
 
         _repair?.Observe(message);
-        if (message is RepairWork.Step or ShardInbound { Message: RepairRequest or RepairReply }) return true;
+        if (message is RepairWork.Step) return true;
 
         var blocked = _proxy.Blocked;
-        bool handled = blocked.Receive(message) || (_replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now));
+        bool handled = message is ShardInbound { Message: RepairRequest or RepairReply } || blocked.Receive(message);
+        // The link has withdrawn a parked replica's vouches for this message too. Nothing watches its peers until it wakes.
+        if (handled && _cell.Parked) _replica?.Handle(ShardDoubted.Instance);
+        handled = handled || (_replica?.Handle(message) ?? HandleWithoutReplica(message, _clock.Now));
         blocked.Settle();
         if (_replica?.Leaving is { } reopening) Reopen(reopening);
         else if (_replica is not null) DueAt = _repair!.IsBusy ? 0 : Math.Min(_replica.DueAt, blocked.DueAt);

@@ -39,6 +39,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_resync_goes_on_after_its_receiver_restarts_with_an_earlier_clock() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 7005981 }) is { ClockJumps: > 0, SnapshotsInstalled: > 0 });
 
+    [Fact]
+    public void A_failed_sync_at_a_new_shards_leader_does_not_cancel_the_move() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
+
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
         Assert.True(Replay(seed).FieldsExpired > 0);

@@ -37,7 +37,9 @@ internal sealed class MoveClient(ShardRouter router, TimeProvider time, Action<A
             batch.Release();
             if (!isError) return reply;
             string error = Encoding.UTF8.GetString(reply);
-            if (error.Split(' ')[0] is not ("TRYAGAIN" or "UNKNOWN" or "CLUSTERDOWN" or "LOADING"))
+            // A replica whose storage has failed is reopened, and the others serve its shard meanwhile.
+            if (error.Split(' ')[0] is not ("TRYAGAIN" or "UNKNOWN" or "CLUSTERDOWN" or "LOADING")
+                && !ShardErrors.Failed.SequenceEqual(reply))
                 throw new MoveRefusedException($"shard {ShardId.TextOf(shard)} has answered: {error}");
             await PauseAsync(TimeSpan.FromMilliseconds(Math.Min(tries * tries, PauseMillisMax))).ConfigureAwait(false);
         }

@@ -43,6 +43,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_failed_sync_at_a_new_shards_leader_does_not_cancel_the_move() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 
+    [Fact]
+    public void A_child_gets_the_feed_slots_that_its_parents_had_at_the_seal()
+    {
+        var run = new SeedRun(new SimulationOptions { Seed = 1, HasFeeds = true }, seeds: 30, workers: 2);
+        run.Execute();
+
+        Assert.True(run.Failures.Count == 0, string.Join('\n', run.Failures));
+        Assert.True(run.Coverage.MovesFinished > 0);
+    }
+
     [Theory, InlineData(401303), InlineData(403907)]
     public void A_late_sweep_spares_the_page_that_has_taken_its_timers_number(ulong seed) =>
         Assert.True(Replay(seed).FieldsExpired > 0);

@@ -24,10 +24,13 @@ internal static class SlotHandover
             throw new MoveRefusedException($"shard {child} would get {count} replication slots, and the limit is {SlotsMax}: drop some");
     }
 
-    /// <summary>What the children must know of a sealed parent's slots.</summary>
+    /// <summary>
+    /// What the children must know of a sealed parent's slots. It includes pending records: those before the seal commit with it, and the
+    /// reply waits for that.
+    /// </summary>
     public static byte[] Export(ShardStore parent)
     {
-        var slots = FeedSlots.In(parent.ReplicationSlots.Committed);
+        var slots = FeedSlots.In(parent.ReplicationSlots.Newest);
         using var to = new WireWriter();
         to.I32(slots.Length);
         foreach (var slot in slots)

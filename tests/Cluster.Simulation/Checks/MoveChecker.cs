@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Checks;
 
@@ -9,12 +10,17 @@ namespace Cluster.Simulation.Checks;
 internal sealed class MoveChecker(SimulatedWorld world)
 {
     private readonly Dictionary<int, MoveMark> _marks = [];
+    private readonly Dictionary<int, ReplicationSlot[]> _feedsAtSeal = [];
     private readonly HashSet<string> _values = [];
     private readonly RestoreChecker _restores = new(world);
 
     private sealed record Stored(byte[] Value, long ExpiresAt, byte Tag);
 
     public bool IsSealed(int shard) => _marks.GetValueOrDefault(shard).Phase == MovePhase.Sealed;
+
+    public bool IsPaused(int shard) => _marks.GetValueOrDefault(shard).Phase == MovePhase.Paused;
+
+    public bool IsFilling(int shard) => _marks.GetValueOrDefault(shard).Phase == MovePhase.Filling;
 
     public void Committed(ShardGroup shard, SeenRecord record)
     {
@@ -40,8 +46,14 @@ internal sealed class MoveChecker(SimulatedWorld world)
         world.Coverage.PausesUndone += before == MovePhase.Paused && mark.Phase != MovePhase.Sealed ? 1 : 0;
         if (before == MovePhase.Sealed)
             world.Fail($"shard {shard.Id} becomes {mark.Phase} after its seal");
+        if (mark.Phase == MovePhase.Sealed)
+            _feedsAtSeal[shard.Id] = shard.Slots.Feeds;
         if (mark.Phase == MovePhase.Ready)
+        {
             CheckCopy(map, shard);
+            CheckFeeds(map, shard, record.Lsn);
+        }
+
         if (mark.Phase == MovePhase.Open && before == MovePhase.Ready)
             CheckOpening(map, shard, mark.Move);
         if (mark.Phase != before)
@@ -104,6 +116,29 @@ internal sealed class MoveChecker(SimulatedWorld world)
             world.Fail($"shard {child.Id} is ready without key {Hex(expected.Keys.First())}");
 
         static string Hex(string name) => Convert.ToHexString(Encoding.Latin1.GetBytes(name));
+    }
+
+    /// <summary>A slot that a parent has dropped since its seal may be missing.</summary>
+    private void CheckFeeds(ShardMap map, ShardGroup child, Lsn ready)
+    {
+        var (parents, feeds, log) = (map.ParentsOf(child.Id), child.Slots.Feeds, child.Checker.Committed);
+        var sealedWith = parents.SelectMany(parent => _feedsAtSeal[parent]).ToLookup(static slot => slot.Name);
+        foreach (var slot in parents.SelectMany(parent => world.Shards[parent].Slots.Feeds))
+        {
+            if (!Array.Exists(feeds, feed => feed.Name == slot.Name))
+                world.Fail($"shard {child.Id} is ready without slot {slot.Name}");
+        }
+
+        foreach (var feed in feeds)
+        {
+            if (!sealedWith.Contains(feed.Name) || (feed.IsValid && sealedWith[feed.Name].Any(static slot => !slot.IsValid)))
+                world.Fail($"shard {child.Id} is ready with slot {feed.Name}, which was dropped or lost before the seal");
+            for (var lsn = feed.Restart; lsn < ready; lsn = lsn.Next)
+            {
+                if (log[lsn].Kind is RecordKind.Keys or RecordKind.FlushKeys)
+                    world.Fail($"slot {feed.Name} of shard {child.Id} would deliver record {lsn} of the copy");
+            }
+        }
     }
 
     /// <summary>Each key with its pages, in a form that depends neither on owners nor on spaces.</summary>

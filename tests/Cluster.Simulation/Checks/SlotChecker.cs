@@ -1,3 +1,4 @@
+using Cluster.Actors.Slots;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
@@ -18,6 +19,8 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
     private readonly Dictionary<(Term Term, Lsn Created), Lsn> _confirmed = [];
 
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
+
+    public ReplicationSlot[] Feeds => FeedSlots.In(_table);
 
     /// <summary>By the LSN that created an external slot: the last record that its holder has.</summary>
     public Dictionary<Lsn, Lsn> Consumed { get; private set; } = [];
@@ -97,6 +100,8 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
     private void CheckInvalidation(SimulatedReplica replica, SeenRecord record, ReplicationSlot slot)
     {
         world.Coverage.SlotsInvalidated++;
+        if (world.Moves?.Checker.IsFilling(shard.Id) == true && slot.Kind == ReplicationSlotKind.Consumer)
+            return; // A child inherits its parent's loss.
         if (!_ordered.Contains((slot.Name, slot.Created)))
             world.Fail($"{replica}: record {record.Lsn} invalidates slot {slot.Name} without an order");
         long held = record.Lsn - Lsn.Max(slot.Restart, _confirmed.GetValueOrDefault((record.Term, slot.Created)));

@@ -32,6 +32,8 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
         long first = random.Between(1_000_000, world.Options.FaultMicros / 3);
         world.Loop.After(first - 200_000, () => Renamer?.Fill());
         world.Loop.After(first, Plan);
+        if (world.Options.HasFeeds)
+            new FeedClient(world, random.Fork()).Start();
     }
 
     /// <summary>A driver tells the outcome. It may be a deposed one, and late.</summary>

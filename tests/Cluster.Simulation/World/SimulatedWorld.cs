@@ -30,7 +30,8 @@ internal sealed class SimulatedWorld : IDisposable
 
     public SimulatedWorld(SimulationOptions options)
     {
-        bool isWild = options.Scenario == Scenario.AllFaults, moves = options.Moves ?? (isWild && options.Seed / 6 % 3 == 1);
+        bool isWild = options.Scenario == Scenario.AllFaults;
+        bool moves = options.HasFeeds || (options.Moves ?? (isWild && options.Seed / 6 % 3 == 1));
         Options = options = moves ? options with { Places = false, Recovers = false, Evicts = false } : options;
         Random = new SimulationRandom(options.Seed * 0x2545F4914F6CDD1D + 1);
         bool places = options.Places ?? (isWild && Random.Chance(0.4));

@@ -84,6 +84,9 @@ internal sealed record SimulationOptions
     /// <summary>A list with pages is renamed while a move scans its shard. Null: in half of the runs with moves.</summary>
     public bool? Renames { get; init; }
 
+    /// <summary>Slots of change feeds come and go. Such a run has moves.</summary>
+    public bool HasFeeds { get; init; }
+
     /// <summary>An unsafe recovery continues with one node. The excluded nodes return later.</summary>
     public bool? Recovers { get; init; }
 

@@ -66,6 +66,15 @@ public sealed class ShardSessions(SessionTable committed)
         return IsBetweenPending(stamp, highest) ? SessionVerdict.NothingWritten : SessionVerdict.Unknown;
     }
 
+    /// <summary>What the table will have once the pending writes are committed. It scans them.</summary>
+    internal long NewestBirth()
+    {
+        long newest = Committed.NewestBirth;
+        for (int i = 0; i < _count; i++)
+            newest = Math.Max(newest, SessionId.BirthOf(At(i).Id));
+        return newest;
+    }
+
     /// <summary>The highest sequence that was appended, 0 if the session is not known.</summary>
     public long HighestOf(Guid id)
     {

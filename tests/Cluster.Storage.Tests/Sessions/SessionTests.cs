@@ -138,6 +138,18 @@ public sealed class SessionTests
     }
 
     [Fact]
+    public void The_newest_birth_includes_pending_writes_until_they_are_truncated()
+    {
+        var sessions = new ShardSessions(new SessionTable());
+        sessions.Appended(new Lsn(1), Start, new SessionStamp(SessionId.Create(Start, 1), 1), "1"u8);
+        sessions.CommitThrough(new Lsn(1));
+        sessions.Appended(new Lsn(2), Start, new SessionStamp(SessionId.Create(Start + 5, 2), 1), "1"u8);
+        Assert.Equal(Start + 5, sessions.NewestBirth());
+        sessions.TruncateAfter(new Lsn(1));
+        Assert.Equal(Start, sessions.NewestBirth());
+    }
+
+    [Fact]
     public void Replaying_records_over_a_table_that_holds_them_changes_nothing()
     {
         var random = new Random(11);

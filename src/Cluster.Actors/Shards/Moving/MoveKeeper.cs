@@ -138,11 +138,11 @@ internal sealed class MoveKeeper(
         waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
     }
 
-    /// <summary>What the children need of a parent. It is final at the seal.</summary>
+    /// <summary>What the children need of a parent. It is final at the seal, so it includes the pending records.</summary>
     private byte[] Bequest()
     {
         using var to = new WireWriter();
-        to.I64(Math.Max(_store.Sessions.Committed.NewestBirth, gate.Mark!.Value.Horizon));
+        to.I64(Math.Max(_store.Sessions.NewestBirth(), gate.Mark!.Value.Horizon));
         to.Raw(SlotHandover.Export(_store));
         return to.ToArray();
     }

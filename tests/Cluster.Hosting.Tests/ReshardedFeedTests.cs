@@ -17,7 +17,10 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         _node = await ClusterNode.StartAsync(options =>
-            (options.Settings["cluster.shards"], options.Settings["cluster.keep-retired-shards"]) = ("2", "1s"));
+        {
+            (options.Settings["cluster.shards"], options.Settings["cluster.keep-retired-shards"]) = ("2", "1s");
+            options.Settings["cluster.write-timeout"] = "60s";
+        });
         _http.BaseAddress = _node.HttpAddress;
         await Feed.CreateAsync();
     }
@@ -152,6 +155,31 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_slot_that_has_passed_the_seal_has_no_limit_left_to_exceed()
+    {
+        await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 quick MAXIDLE 3600 MAXRECORDS 100000");
+        await _node.ReshardAsync("1");
+        await Client.EventuallyAsync(async () => Assert.NotNull((await SlotAsync(0, "quick"))["idleSecondsBeforeLoss"]));
+        Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 0 quick 1000000"));
+        var slot = await SlotAsync(0, "quick");
+        Assert.All(["idleSecondsBeforeLoss", "recordsBeforeLoss", "bytesBeforeLoss"], limit => Assert.Null(slot[limit]));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_is_still_in_a_parent_is_not_idle_in_its_descendants()
+    {
+        await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 slow MAXIDLE 3600");
+        await _node.ReshardAsync("1");
+        await _node.ReshardAsync("2");
+        var created = (DateTime)(await SlotAsync(3, "slow"))["lastSeen"]!;
+        await Client.EventuallyAsync(async () =>
+        {
+            Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 0 slow 0"));
+            Assert.True((DateTime)(await SlotAsync(3, "slow"))["lastSeen"]! > created);
+        });
+    }
+
+    [Fact]
     public async Task Slots_that_are_created_or_dropped_during_moves_are_in_all_children_or_in_none()
     {
         var moves = Task.Run(async () =>
@@ -177,6 +205,10 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
 
     private static IEnumerable<string> TextOf(IEnumerable<ChangeBatch> batches) => batches.SelectMany(batch => batch.Changes)
         .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}");
+
+    private async Task<JsonNode> SlotAsync(int shard, string name) =>
+        JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray().Single(row => (int)row!["shard"]! == shard)!["slots"]!
+            .AsArray().Single(slot => (string?)slot!["name"] == name)!;
 
     /// <summary>Until the key "end" changes.</summary>
     private async Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null)

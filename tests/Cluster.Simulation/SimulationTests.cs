@@ -44,7 +44,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 
     [Fact]
-    public void A_child_gets_the_feed_slots_that_its_parents_had_at_the_seal()
+    public void Moves_and_failovers_lose_no_feed_slot_and_no_confirmation_of_a_parents_end()
     {
         var run = new SeedRun(new SimulationOptions { Seed = 1, HasFeeds = true }, seeds: 30, workers: 2);
         run.Execute();

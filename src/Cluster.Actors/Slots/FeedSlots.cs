@@ -16,11 +16,15 @@ internal static class FeedSlots
     /// <summary>With the archive's. The other half of the table is reserved for replicas.</summary>
     public const int ExternalMax = ReplicationSlotTable.CountMax / 2;
 
-    public static ReplicationSlot[] In(ReplicationSlotTable table) =>
-        [.. table.Slots.Where(static slot => slot is { Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName })];
+    public static bool Is(ReplicationSlot slot) => slot is { Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName };
+
+    public static ReplicationSlot[] In(ReplicationSlotTable table) => [.. table.Slots.Where(Is)];
 
     /// <summary>If so, no record after the commit LSN will ever change a key.</summary>
     public static bool IsSealed(ShardStore store) => MoveMark.PhaseOf(store.FindCommitted(MoveMark.Key)) == MovePhase.Sealed;
+
+    /// <summary>The seal may be pending. On a new leader it can be, although a consumer has read it elsewhere.</summary>
+    public static bool HasSeal(ShardStore store) => MoveMark.PhaseOf(store.Find(MoveMark.Key)) == MovePhase.Sealed;
 
     /// <summary>Null if no move stands in the request's way.</summary>
     public static SlotVerdict? Refusal(ShardStore store, bool isChild, SlotRequest request)
@@ -31,7 +35,7 @@ internal static class FeedSlots
             return SlotVerdict.Moving; // I2
         if (request is DropSlot || store.ReplicationSlots.Newest.Find(name) is not null) return null;
         return IsSealed(store) ? SlotVerdict.Sealed // I1
-            : MoveMark.PhaseOf(store.Find(MoveMark.Key)) == MovePhase.Sealed ? SlotVerdict.Moving
+            : HasSeal(store) ? SlotVerdict.Moving
             : null;
     }
 

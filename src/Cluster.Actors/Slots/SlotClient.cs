@@ -22,19 +22,25 @@ public sealed class SlotClient(ShardRouter router)
     /// <summary>The shards that serve, and the retired ones, whose feeds may not have been read to their end.</summary>
     internal static int[] WithFeeds(ShardMap map) => [.. map.Running.Where(shard => !map.Is(shard, ShardLife.Planned))];
 
-    public Task<SlotReply> Ask(int shard, string name, SlotCommand command)
+    public async Task<SlotReply> Ask(int shard, string name, SlotCommand command)
     {
-        if (Map.Is(shard, ShardLife.Gone))
+        if (!Map.Is(shard, ShardLife.Gone))
         {
-            string? error = command.Kind == SlotCommandKind.Drop ? null : SlotErrors.Describe(SlotVerdict.Sealed, name, shard, null);
-            return Task.FromResult(new SlotReply(error, 0));
+            var reply = await Submit(shard, BatchOf(name, command)).ConfigureAwait(false);
+            if (reply.Error is null || !Map.Is(shard, ShardLife.Gone)) return reply;
         }
 
-        Span<byte> value = stackalloc byte[SlotCommand.Bytes];
-        command.Write(value);
-        var batch = CommandBatch.Rent();
-        batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
-        return Submit(shard, batch);
+        return new SlotReply(command.Kind == SlotCommandKind.Drop ? null : SlotErrors.Describe(SlotVerdict.Sealed, name, shard, null), 0);
+    }
+
+    /// <summary>
+    /// A consumer must finish a parent first, so its signs of life there count in the children. Nobody waits for their replies: the next
+    /// sign replaces a lost one.
+    /// </summary>
+    internal void KeepChildrenActive(int parent, string name)
+    {
+        var map = Map;
+        foreach (int child in map.ChildrenOf(parent).Where(map.Runs)) _ = Submit(child, BatchOf(name, SlotCommand.Advance(0, now: false)));
     }
 
     /// <summary>Sends the command to the serving shards, and a drop also to the retired ones. It follows a move on its way.</summary>
@@ -65,6 +71,15 @@ public sealed class SlotClient(ShardRouter router)
         if (router.QueueOf(shard).Submit(batch)) return call.Task;
         batch.Release();
         return Task.FromResult(new SlotReply("TRYAGAIN the shard cannot accept commands right now", 0));
+    }
+
+    private static CommandBatch BatchOf(string name, SlotCommand command)
+    {
+        Span<byte> value = stackalloc byte[SlotCommand.Bytes];
+        command.Write(value);
+        var batch = CommandBatch.Rent();
+        batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
+        return batch;
     }
 
     /// <summary>Such commands are rare: an object for each is fine.</summary>

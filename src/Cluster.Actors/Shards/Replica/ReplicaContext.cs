@@ -16,6 +16,8 @@ internal sealed class ReplicaContext(
 
     public ShardSettings Settings => services.Settings;
 
+    public ShardRouter Router => services.Router;
+
     public IShardPeers Peers => services.Peers;
 
     public IBlockingWorkers Workers => services.Workers;

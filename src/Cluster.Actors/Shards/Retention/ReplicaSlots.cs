@@ -111,7 +111,7 @@ internal sealed class ReplicaSlots(
         foreach (var slot in _published.Slots)
         {
             standings.Add(_leadership.IsLeading
-                ? _keeper.Measure(slot, _log, policy, context.Clock.Now)
+                ? Measure(slot, policy, context.Clock.Now)
                 : SlotStatus.Of(slot, _log, policy, context.Stamp()));
         }
 
@@ -172,15 +172,17 @@ internal sealed class ReplicaSlots(
 
     private Outcome Advance(AdvanceSlot request, long now)
     {
-        // No caller knows of a slot whose creation is not committed.
-        if (Table.Committed.Find(request.Name) is not { } slot || (!request.Created.IsNone && slot.Created != request.Created))
-            return new(SlotVerdict.NoSuchSlot);
+        // A new leader may not know yet that a creation is committed. The archiver answers a missing slot by creating it.
+        if (Table.Committed.Find(request.Name) is not { } slot)
+            return new(Table.Newest.Find(request.Name) is { } one && FeedSlots.Is(one) ? SlotVerdict.NotLeader : SlotVerdict.NoSuchSlot);
+        if (!request.Created.IsNone && slot.Created != request.Created) return new(SlotVerdict.NoSuchSlot);
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
-        _keeper.Confirmed(slot, request.Through, _store.CommitLsn, context.Stamp());
-        var newest = _keeper.Newest(slot);
         // No failover may bring back a parent's changes once its consumer has gone on to the children.
-        bool isFinal = slot.Kind == ReplicationSlotKind.Consumer && FeedSlots.IsSealed(_store);
+        bool isFinal = slot.Kind == ReplicationSlotKind.Consumer && FeedSlots.HasSeal(_store);
+        _keeper.Confirmed(slot, request.Through, isFinal ? _store.LastLsn : _store.CommitLsn, context.Stamp());
+        var newest = _keeper.Newest(slot);
+        if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) new SlotClient(context.Router).KeepChildrenActive(context.Shard, slot.Name);
         if ((request.Record || isFinal) && newest.Restart > slot.Restart) return RecordProgress(slot);
         // A parked leader would never record the progress.
         if (newest.Restart > slot.Restart && !_store.IsQuiet(slot.Restart, newest.Restart - 1)) parking.Unpark(now);
@@ -204,7 +206,7 @@ internal sealed class ReplicaSlots(
         var slot = Table.Newest.Find(order.Seen.Slot.Name);
         if (order.Term != _leadership.Term || slot is null || slot.Created != order.Seen.Slot.Created) return new(SlotVerdict.Outdated);
         NoteMembers(context.Core, now);
-        var reason = _keeper.Measure(slot, _log, policies.For(keepBytes), now).Passed;
+        var reason = Measure(slot, policies.For(keepBytes), now).Passed;
         if (reason == SlotInvalidation.None)
         {
             Publish();
@@ -215,6 +217,15 @@ internal sealed class ReplicaSlots(
         context.Journal.Info("replication slot {Slot} gives up its log at LSN {Lsn}: {Cause}",
             slot.Name, lsn.Value, SlotAlarm.Reason(reason));
         return new(SlotVerdict.Done, Table.Newest.Find(slot.Name), lsn);
+    }
+
+    /// <summary>A feed that has passed the seal has nothing left to lose, so no limit applies to it.</summary>
+    private SlotStatus Measure(ReplicationSlot slot, SlotPolicy policy, long now)
+    {
+        if (!FeedSlots.Is(slot) || slot.Restart.Value <= context.Cell.SealedAt || !FeedSlots.IsSealed(_store))
+            return _keeper.Measure(slot, _log, policy, now);
+        var unlimited = slot with { Limits = new(SlotStatus.NoLimit, SlotStatus.NoLimit, SlotStatus.NoLimit) };
+        return _keeper.Measure(unlimited, _log, policy, now) with { Slot = _keeper.Newest(slot) };
     }
 
     private Outcome RecordProgress(ReplicationSlot slot)

@@ -58,7 +58,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         for (var wait = TimeSpan.Zero; ; wait = Quiet)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
-            if (records.Verdict == ReadVerdict.Unavailable) throw Unavailable(shard);
+            if (records.Verdict == ReadVerdict.Unavailable) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
             if (records.Verdict == ReadVerdict.Damaged)
                 throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
                     $"the log of shard {shard} is damaged after LSN {after.Value} on this node, and no replica has supplied "
@@ -147,18 +147,21 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 
     private async Task<T> Ask<T>(int shard, object request, CancellationToken cancellation)
     {
-        if (node.ShardActor(shard) is not { } actor) throw Unavailable(shard);
+        if (node.ShardActor(shard) is not { } actor) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
         try
         {
             return await actor.Ask<T>(request, Patience, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
-            throw Unavailable(shard);
+            throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
         }
     }
 
-    private static ChangeFeedException Unavailable(int shard) =>
-        new(string.Create(CultureInfo.InvariantCulture,
-            $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
+    /// <summary>A retired shard is dropped once its slots have passed its end, also while somebody reads it.</summary>
+    private async Task<ChangeFeedException> UnavailableAsync(int shard, CancellationToken cancellation) =>
+        slots.Map.Is(shard, ShardLife.Gone)
+            ? await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false)
+            : new(string.Create(CultureInfo.InvariantCulture,
+                $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
 }

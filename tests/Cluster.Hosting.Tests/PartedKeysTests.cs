@@ -19,17 +19,19 @@ public sealed class PartedKeysTests
     [InlineData("2", "EVAL", "EVAL \"return #redis.call('KEYS', '*')\" 0")]
     [InlineData("2", "EVAL", $"EVAL \"{LongLoop} return redis.call('EXISTS', 'a')\" 1 b")]
     public async Task A_command_that_would_fail_afterwards_cancels_the_move(string goal, string name, params string[] commands) =>
-        Assert.Matches($"state=cancelled .*client's {name} has used", await RepeatDuringMoveAsync(goal, commands));
+        Assert.Matches($"state=cancelled .*client's {name} has used", await RepeatDuringMoveAsync($"{goal} RATE 1b", commands));
 
     [Fact]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
         "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0",
         "SELECT 0", "MULTI", "SET a 1", "EVAL \"return(redis.call('EXISTS','{a}x'))\" 0", "EXEC"));
 
-    /// <summary>Returns the status of the ended move. No command may get an error.</summary>
+    /// <summary>Returns the status of the ended move. No command may get an error. At a byte per second, the copy does not end.</summary>
     private static async Task<string> RepeatDuringMoveAsync(string goal, params string[] commands)
     {
-        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        await using var node = await ClusterNode.StartAsync(options =>
+            (options.Settings["cluster.shards"], options.Settings["cluster.write-timeout"]) = ("1", "60s"));
+        Assert.Equal("+OK", await node.CallAsync($"SET large {new string('x', 1000)}"));
         Assert.Equal(":1", await node.CallAsync("RPUSH b a"));
         await Client.EventuallyAsync(async () => Assert.Equal("+OK", await node.CallAsync($"CLUSTER RESHARD {goal}")));
         using var deadline = new CancellationTokenSource(Client.Patience);

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
+using Cluster.Actors.Membership;
 using Cluster.Scenarios.Harness;
+using Cluster.Storage.Files;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -34,7 +36,7 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     public async Task Restores_around_a_split_and_a_join_under_writes_have_each_key_as_it_was()
     {
         using var source = new Member("source", Path.Combine(_folder.Path, "source"), 0, $"cluster.archive.url={Url}",
-            "cluster.archive.rpo-target=200ms", "cluster.shards=1", "cluster.keep-retired-shards=0s");
+            "cluster.archive.rpo-target=200ms", "cluster.shards=1", "cluster.keep-retired-shards=0s", "cluster.write-timeout=60s");
         string standby = Path.Combine(_folder.Path, "standby");
         try
         {
@@ -137,10 +139,16 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
         // At the slow rate, this value keeps the move from its end.
         foreach (string[] command in (string[][])[["SELECT", "1"], ["SET", "large", new string('x', 400_000)], ["SELECT", "0"]])
             Assert.True((await client.AnswerAsync(command)).IsOk);
-        Assert.True((await client.AnswerAsync("CLUSTER", "RESHARD", "3", "RATE", state == Survives.Copying ? "1KiB" : "100KiB")).IsOk);
-        await Poll.UntilAsync("the survivor has the children", () => children.All(Directory.Exists));
+        Assert.True((await client.AnswerAsync("CLUSTER", "RESHARD", "3", "RATE", "1KiB")).IsOk);
+        await Poll.UntilAsync("the survivor has stored the move", () => children.All(Directory.Exists)
+            && new BootstrapFile(new PosixFileLayer(), survivor.Folder).Load().Committed!.ShardCount == 5);
         byte[] moving = await File.ReadAllBytesAsync(topology);
-        if (state != Survives.Copying) await Resharding.Moves.FinishAsync(cluster, move: 1);
+        if (state != Survives.Copying)
+        {
+            Assert.True((await client.AnswerAsync("CLUSTER", "RESHARD", "3", "RATE", "0")).IsOk);
+            await Resharding.Moves.FinishAsync(cluster, move: 1);
+        }
+
         if (state != Survives.OnlyParents) await WriteAsync(client, () => _writes.Count < 2 * Keys);
         await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
         if (state == Survives.OpenChildren) await File.WriteAllBytesAsync(topology, moving);

@@ -115,7 +115,9 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
     public async Task A_move_that_would_part_the_keys_of_a_running_command_is_cancelled_and_names_it()
     {
         using var client = _cluster.All[1].Connect();
-        var ending = Moves.EndAsync(_cluster, await Moves.BeginAsync(_cluster, "4"));
+        // At the slow rate, this value keeps the move from its end.
+        Assert.True((await client.AnswerAsync("SET", "large", new string('x', 1000))).IsOk);
+        var ending = Moves.EndAsync(_cluster, await Moves.BeginAsync(_cluster, "4 RATE 1b"));
         while (!ending.IsCompleted) Assert.True((await client.AnswerAsync("MSET", "a", "1", "b", "2")).IsOk);
 
         Assert.Matches("state=cancelled .*MSET with keys that would be in different shards", await ending);

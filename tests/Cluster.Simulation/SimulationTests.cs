@@ -40,6 +40,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 7005981 }) is { ClockJumps: > 0, SnapshotsInstalled: > 0 });
 
     [Fact]
+    public void A_vote_outlasts_two_failed_saves_and_the_saves_of_another_shard() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 11100141, Moves = false }).SyncFailures > 1);
+
+    [Fact]
     public void A_failed_sync_at_a_new_shards_leader_does_not_cancel_the_move() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 

@@ -33,6 +33,12 @@ internal sealed class NodeStateContent
         return copy;
     }
 
+    public void Set(Dictionary<int, ShardReplicaState> states)
+    {
+        foreach (var (shard, state) in states)
+            Shards[shard] = Shards.GetValueOrDefault(shard) with { State = state };
+    }
+
     public byte[] Encode()
     {
         var bytes = new byte[HeadBytes + (Shards.Count * EntryBytes)];

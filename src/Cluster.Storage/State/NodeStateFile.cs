@@ -8,7 +8,8 @@ namespace Cluster.Storage.State;
 /// An unreadable file stops the node and is never treated as new. Any thread.
 /// Invariants:
 /// I1 <see cref="Find"/> returns only state that has been reported durable.
-/// I2 A failed save may become durable with a later one, so its caller must treat the outcome as unknown.
+/// I2 The state of a failed save is forgotten. A later round would write it over what the reopened replica relies on. A crash before that
+///    round may still leave it in the file, so the caller must treat the outcome as unknown.
 /// </summary>
 public sealed class NodeStateFile : IStorageParticipant
 {
@@ -21,8 +22,12 @@ public sealed class NodeStateFile : IStorageParticipant
     private readonly StorageEnvironment _environment;
     private readonly string _path;
     private readonly IStorageLane _lane;
+
+    /// <summary>The durable states, with the newest marks and cluster id.</summary>
     private readonly NodeStateContent _wanted;
+
     private NodeStateContent _durable;
+    private Dictionary<int, ShardReplicaState> _saving = [];
     private List<Action<Exception?>> _waiting = [];
 
     private NodeStateFile(string path, StorageEnvironment environment, NodeStateContent content)
@@ -123,7 +128,7 @@ public sealed class NodeStateFile : IStorageParticipant
     {
         lock (_gate)
         {
-            _wanted.Shards[shard] = _wanted.Shards.GetValueOrDefault(shard) with { State = state };
+            _saving[shard] = state;
             _waiting.Add(done);
         }
 
@@ -164,22 +169,26 @@ public sealed class NodeStateFile : IStorageParticipant
     void IStorageParticipant.SyncStep()
     {
         List<Action<Exception?>> waiting;
+        Dictionary<int, ShardReplicaState> saving;
         NodeStateContent content;
         lock (_gate)
         {
             if (_waiting.Count == 0)
                 return;
-            waiting = _waiting;
-            _waiting = [];
+            (waiting, _waiting, saving, _saving) = (_waiting, [], _saving, []);
             content = _wanted.Clone();
         }
 
         Exception? error = null;
         try
         {
+            content.Set(saving);
             Write(content.Encode());
             lock (_gate)
+            {
                 _durable = content;
+                _wanted.Set(saving);
+            }
         }
         catch (Exception failure)
         {

@@ -64,7 +64,22 @@ public sealed class NodeStateFileTests
         Assert.Null(file.Find(2));
         bench.Files.Fault = null;
         Assert.Null(bench.Wait(done => file.Save(3, new ShardReplicaState(new Term(1), Candidate, 1), done)));
-        Assert.Equal([2, 3], file.Shards);
+        Assert.Equal([3], file.Shards);
+    }
+
+    [Fact]
+    public void Another_shards_save_writes_no_state_whose_save_has_failed_but_keeps_a_mark()
+    {
+        var bench = new LogBench();
+        var file = Open(bench);
+        var voted = new ShardReplicaState(new Term(4), Candidate, 1);
+        Assert.Null(bench.Wait(done => file.Save(2, voted, done)));
+        bench.Files.Fault = operation => operation.Name == "sync" ? new StorageFailedException(StorageFailure.Io, "sync", "x", 5) : null;
+        Assert.NotNull(bench.Wait(done => file.Save(2, new ShardReplicaState(new Term(5), null, 1), done)));
+        Assert.NotNull(bench.Wait(done => file.SavePoisoned(2, poisoned: true, done)));
+        bench.Files.Fault = null;
+        Assert.Null(bench.Wait(done => file.Save(3, voted, done)));
+        Assert.All([file, Open(bench)], one => Assert.Equal((voted, true), (one.Find(2), one.IsPoisoned(2))));
     }
 
     [Fact]

@@ -272,14 +272,18 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private void Probe(long now)
     {
         _probeAt = now + ProbeMicros;
+        // Within a term only that node's own word makes it usable again, and the list may be older than its replica.
+        if (_leader != Guid.Empty && !_replicas.Contains(_leader)) SendProbe(_leader);
         for (int i = 0; i < _replicas.Length; i++)
         {
             var node = _replicas[_nextProbe++ % _replicas.Length];
             if (node == self) continue;
-            peers.Send(node, shard, new ForwardRequest(stream: 0, number: 0, term: 0, CommandBatch.Rent()));
+            SendProbe(node);
             return;
         }
     }
+
+    private void SendProbe(Guid node) => peers.Send(node, shard, new ForwardRequest(stream: 0, number: 0, term: 0, CommandBatch.Rent()));
 
     private void Check(long now)
     {

@@ -180,7 +180,8 @@ public sealed class PlacementFollowTests : ShardTestKit
         await only.Kill();
         string segment = Directory.GetFiles(only.ShardFolder, "wal-*").Order(StringComparer.Ordinal).First();
         byte[] intact = await File.ReadAllBytesAsync(segment);
-        if (damaged) await File.WriteAllBytesAsync(segment, [(byte)~intact[0], .. intact[1..]]);
+        // The first records too: a replica rebuilds a segment's header, or a single bit, without another copy.
+        if (damaged) await File.WriteAllBytesAsync(segment, [.. intact[..256].Select(static b => (byte)~b), .. intact[256..]]);
         else Directory.Move(only.ShardFolder, only.ShardFolder + ".away");
 
         only.Start();

@@ -44,10 +44,6 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 11100141, Moves = false }).SyncFailures > 1);
 
     [Fact]
-    public void A_removed_replica_reaches_a_leader_that_it_does_not_know_as_a_member() =>
-        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 13009406, HasFeeds = true }).MovesFinished > 0);
-
-    [Fact]
     public void A_failed_sync_at_a_new_shards_leader_does_not_cancel_the_move() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 

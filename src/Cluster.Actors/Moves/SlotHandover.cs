@@ -50,7 +50,7 @@ internal static class SlotHandover
     /// <param name="exported">Of each parent that overlaps the child.</param>
     public static void Import(ShardStore child, Term term, long timestamp, IReadOnlyList<ReadOnlyMemory<byte>> exported)
     {
-        // Only slots that were created during the pause can exceed the limit. Their consumers get NOSLOT.
+        // The driver has checked the room. Only an unsafe recovery can bring back more slots than it saw.
         var slots = exported.SelectMany(Read).GroupBy(static slot => slot.Creation.Name)
             .Select(static same => same.MaxBy(static slot => slot.Loss)).Take(SlotsMax).ToArray();
         // Those of an earlier attempt would show the copy that has followed them.

@@ -8,7 +8,7 @@ namespace Cluster.Actors.Slots;
 /// <summary>
 /// What a move means for the slots that are neither a replica's nor the archive's (docs/design/slots.md#moves). On the shard's actor.
 /// Invariants:
-///   I1 no such slot is created after the seal, so the children get all;
+///   I1 no such slot is created from the pause on, so the children get all, and the count at the pause is final;
 ///   I2 none reaches back into a child's copy.
 /// </summary>
 internal static class FeedSlots
@@ -35,7 +35,7 @@ internal static class FeedSlots
             return SlotVerdict.Moving; // I2
         if (request is DropSlot || store.ReplicationSlots.Newest.Find(name) is not null) return null;
         return IsSealed(store) ? SlotVerdict.Sealed // I1
-            : HasSeal(store) ? SlotVerdict.Moving
+            : MoveMark.PhaseOf(store.Find(MoveMark.Key)) is MovePhase.Paused or MovePhase.Sealed ? SlotVerdict.Moving
             : null;
     }
 

@@ -48,6 +48,8 @@ internal sealed class MoveChecker(SimulatedWorld world)
             world.Fail($"shard {shard.Id} becomes {mark.Phase} after its seal");
         if (mark.Phase == MovePhase.Sealed)
             _feedsAtSeal[shard.Id] = shard.Slots.Feeds;
+        if (before == MovePhase.Paused && Array.Exists(shard.Slots.Feeds, slot => slot.Created.Value > last.Sequence))
+            world.Fail($"shard {shard.Id} has created a slot after its pause, where the driver had counted them");
         if (mark.Phase == MovePhase.Ready)
         {
             CheckCopy(map, shard);

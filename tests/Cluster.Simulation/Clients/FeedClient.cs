@@ -7,7 +7,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Simulation.Clients;
 
 /// <summary>
-/// Creates and drops the slots of change feeds on all shards, most often just before a seal. It reads a shard only after its seal, so some
+/// Creates and drops the slots of change feeds on all shards, most often during a pause. It reads a shard only after its seal, so some
 /// slots are lost. Once the faults have stopped, it only drops.
 /// </summary>
 internal sealed class FeedClient(SimulatedWorld world, SimulationRandom random)
@@ -27,7 +27,7 @@ internal sealed class FeedClient(SimulatedWorld world, SimulationRandom random)
             return;
         if (leader.Local.Store.CommitLsn < shard.Checker.Committed.Last.Lsn || random.Chance(0.005))
             Advance(shard, leader);
-        if (!world.Moves!.Checker.IsPaused(shard.Id) && !random.Chance(0.02))
+        if (!random.Chance(world.Moves!.Checker.IsPaused(shard.Id) ? 0.15 : 0.02))
             return;
         var slots = FeedSlots.In(leader.Local.Store.ReplicationSlots.Newest);
         if (world.Faults.IsActive && random.Below(SlotsMax) >= slots.Length)

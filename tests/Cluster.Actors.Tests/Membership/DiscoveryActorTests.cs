@@ -14,7 +14,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Membership;
 
 /// <summary>The discovery actor of the meta shard's leader. The test plays its peer, whose address is that of the local system.</summary>
-public sealed class DiscoveryActorTests : TestKit
+public sealed class DiscoveryActorTests : TestKit, INodeHost
 {
     private const string Settings = """
         akka.actor.provider = cluster
@@ -28,6 +28,7 @@ public sealed class DiscoveryActorTests : TestKit
     private readonly NodeEntry _peer;
     private readonly TopologyContent _topology;
     private readonly IActorRef _actor;
+    private readonly TaskCompletionSource<string> _refusal = new();
 
     public DiscoveryActorTests() : base(Settings)
     {
@@ -48,7 +49,7 @@ public sealed class DiscoveryActorTests : TestKit
             Time = _time,
             Membership = new MembershipSettings(),
             BootstrapStore = _file,
-            Host = null!,
+            Host = this,
             OpenShards = null!,
             Shards = new DirectoryOnly(),
         };
@@ -88,6 +89,26 @@ public sealed class DiscoveryActorTests : TestKit
     }
 
     [Fact]
+    public async Task A_node_that_was_given_up_stops_although_its_disk_is_full()
+    {
+        await KnownAsync();
+        _files.Fault = operation => new StorageFailedException(StorageFailure.NoSpace, operation.Name, operation.Path);
+        var recovered = new ContactInfo(true, _peer, 2, 1, true, _topology.ClusterId, 2, [], "", [], _topology.Epoch, 1, Guid.NewGuid());
+        _actor.Tell(recovered, TestActor);
+        Assert.Contains("unsafe recovery", await _refusal.Task.WaitAsync(RemainingOrDefault));
+    }
+
+    [Fact]
+    public async Task A_restarted_actor_does_not_load_a_state_whose_rename_was_not_synced()
+    {
+        await KnownAsync();
+        _files.Fault = step => step.Path == "/data" ? new StorageFailedException(StorageFailure.Io, step.Name, step.Path) : null;
+        Assert.Throws<StorageFailedException>(() => _file.Save(BootstrapState.Empty));
+        Assert.Null(new BootstrapFile(_files, "/data").Load().Committed);
+        Assert.Equal(_topology.ClusterId, _file.Load().Committed?.ClusterId);
+    }
+
+    [Fact]
     public async Task A_failed_proof_is_blamed_on_the_secret_only_when_no_other_message_of_that_peer_passes()
     {
         var errors = CreateTestProbe();
@@ -101,6 +122,14 @@ public sealed class DiscoveryActorTests : TestKit
         _actor.Tell(new SecretRefused(SecretProblem.SenderHasNone), TestActor);
         Assert.Contains("it requires a shared secret", $"{(await errors.ExpectMsgAsync<Error>()).Message}");
     }
+
+    void INodeHost.Refused(string line) => _refusal.SetResult(line);
+
+    void INodeHost.Waiting(string text) => Log.Info(text);
+
+    void INodeHost.Started(TopologyContent topology) => Log.Info("started");
+
+    void INodeHost.RebuildNeeded(string reason) => Log.Info(reason);
 
     private void HearPeer() =>
         _actor.Tell(new ContactInfo(true, _peer, 2, 1, true, _topology.ClusterId, 2, [], "", [], _topology.Epoch), TestActor);
@@ -121,18 +150,5 @@ public sealed class DiscoveryActorTests : TestKit
         protected override void OnReceive(object message) => Unhandled(message);
 
         public sealed record Started;
-    }
-
-    private sealed class DirectoryOnly : NodeShards
-    {
-        public override ShardDirectory Directory { get; } = new(1);
-
-        public override ShardRouter Router => throw new NotSupportedException();
-
-        public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers) => throw new NotSupportedException();
-
-        public override void Dispose()
-        {
-        }
     }
 }

@@ -23,10 +23,12 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
 
     private readonly Lock _gate = new();
     private BootstrapState? _stored;
+    private bool _hasFailed;
 
+    /// <summary>After a failed save this is the state from before it: the file may show the new one, which a power loss can undo.</summary>
     public BootstrapState Load()
     {
-        lock (_gate) return _stored = Read();
+        lock (_gate) return _stored = (_hasFailed ? _stored : null) ?? Read();
     }
 
     /// <summary>Saves the state that was loaded or saved last, if the file no longer has it. Any thread.</summary>
@@ -87,8 +89,9 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Checksum(bytes));
         lock (_gate)
         {
+            _hasFailed = true;
             StateFile.Replace(files, _path, bytes);
-            _stored = state;
+            (_stored, _hasFailed) = (state, false);
         }
     }
 

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Cluster.Actors.Wire;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
 
@@ -36,7 +37,7 @@ public sealed partial class DiscoveryActor
                 else LogConflict(line);
                 break;
             case LineageRelation.Superseded:
-                _bootstrap.GivenUpBy(theirs);
+                RememberGivenUp(theirs);
                 Refuse(BootstrapState.GivenUpText(own, theirs, _settings.DataFolder));
                 break;
             case LineageRelation.GivenUp:
@@ -49,6 +50,19 @@ public sealed partial class DiscoveryActor
                     + "Choose which side's data to keep, then move the other side's data folders away and start those nodes empty, "
                     + "as new nodes");
                 break;
+        }
+    }
+
+    /// <summary>The node must stop even if its disk fails. It then learns the same again after its next start.</summary>
+    private void RememberGivenUp(ClusterLineage newer)
+    {
+        try
+        {
+            _bootstrap.GivenUpBy(newer);
+        }
+        catch (StorageException e)
+        {
+            _log.Error("this node cannot record that it was given up: {Cause}", e.Message);
         }
     }
 

@@ -252,7 +252,7 @@ internal sealed class ShardHost
     {
         if (_placement.Roster is not { } cluster) return;
         var saved = _local.Options.StateFile.Find(_local.Shard).GetValueOrDefault();
-        // A save that failed becomes durable with the next one. The replica is then vacant, as a restart would find.
+        // A replica that has saved that it gives up is vacant, as a restart would find.
         bool hasGivenUp = saved.Incarnation < 0 && _loss is ShardFolderException { Problem: ShardFolderProblem.Missing };
         var holding = _phase != Phase.Lost || hasGivenUp ? Holding.Nothing
             : _placement.Nodes is [var only] && only == _services.NodeId ? Holding.LostOnlyFolder

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
@@ -93,14 +94,28 @@ public sealed class NodeContext
     /// <summary>The meta shard's actor in the current ActorSystem, whether this node has a replica or not.</summary>
     public IActorRef? MetaShard { get; internal set; }
 
-    private readonly System.Collections.Concurrent.ConcurrentDictionary<int, IActorRef> _shardActors = [];
+    private readonly ConcurrentDictionary<int, (IActorRef Actor, CancellationTokenSource End)> _shardActors = [];
 
     /// <summary>The actor of a shard on this node in the current ActorSystem; null before there is one.</summary>
-    public IActorRef? ShardActor(int shard) => _shardActors.GetValueOrDefault(shard);
+    public IActorRef? ShardActor(int shard) => ShardActor(shard, out _);
 
-    internal void ShardStarted(int shard, IActorRef actor) => _shardActors[shard] = actor;
+    /// <param name="ended">Cancelled when the actor is stopped or replaced. It may then leave requests without a reply.</param>
+    internal IActorRef? ShardActor(int shard, out CancellationToken ended)
+    {
+        ended = _shardActors.TryGetValue(shard, out var running) ? running.End.Token : default;
+        return running.Actor;
+    }
 
-    internal void ShardEnded(int shard) => _shardActors.TryRemove(shard, out _);
+    internal void ShardStarted(int shard, IActorRef actor)
+    {
+        ShardEnded(shard);
+        _shardActors[shard] = (actor, new CancellationTokenSource());
+    }
+
+    internal void ShardEnded(int shard)
+    {
+        if (_shardActors.TryRemove(shard, out var running)) running.End.Cancel();
+    }
 
     /// <summary>The current ActorSystem's slot manager; null before it starts.</summary>
     public IActorRef? SlotManager { get; internal set; }

@@ -180,6 +180,19 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_consumer_that_finishes_the_other_parent_is_not_idle_in_the_first_one_s_children()
+    {
+        foreach (int shard in (int[])[0, 1]) await _node.CallAsync($"CLUSTER REPLSLOT CREATE {shard} slow MAXIDLE 3600");
+        await _node.ReshardAsync("3");
+        var created = (DateTime)(await SlotAsync(2, "slow"))["lastSeen"]!;
+        await Client.EventuallyAsync(async () =>
+        {
+            Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 1 slow 0"));
+            Assert.True((DateTime)(await SlotAsync(2, "slow"))["lastSeen"]! > created);
+        });
+    }
+
+    [Fact]
     public async Task Slots_that_are_created_or_dropped_during_moves_are_in_all_children_or_in_none()
     {
         var moves = Task.Run(async () =>

@@ -34,13 +34,15 @@ public sealed class SlotClient(ShardRouter router)
     }
 
     /// <summary>
-    /// A consumer must finish a parent first, so its signs of life there count in the children. Nobody waits for their replies: the next
-    /// sign replaces a lost one.
+    /// A consumer must finish a parent first, so its signs of life there count in the children. They also count in the children of those
+    /// children's other parents, whose ends tell it to come here first. Nobody waits for the replies: the next sign replaces a lost one.
     /// </summary>
     internal void KeepChildrenActive(int parent, string name)
     {
         var map = Map;
-        foreach (int child in map.ChildrenOf(parent).Where(map.Runs)) _ = Submit(child, BatchOf(name, SlotCommand.Advance(0, now: false)));
+        var parents = map.ChildrenOf(parent).SelectMany(child => map.ParentsOf(child)).Distinct();
+        foreach (int child in parents.SelectMany(one => map.ChildrenOf(one)).Distinct().Where(map.Runs))
+            _ = Submit(child, BatchOf(name, SlotCommand.Advance(0, now: false)));
     }
 
     /// <summary>Sends the command to the serving shards, and a drop also to the retired ones. It follows a move on its way.</summary>

@@ -173,9 +173,10 @@ internal sealed class ReplicaSlots(
     private Outcome Advance(AdvanceSlot request, long now)
     {
         // A new leader may not know yet that a creation is committed. The archiver answers a missing slot by creating it.
-        if (Table.Committed.Find(request.Name) is not { } slot)
-            return new(Table.Newest.Find(request.Name) is { } one && FeedSlots.Is(one) ? SlotVerdict.NotLeader : SlotVerdict.NoSuchSlot);
-        if (!request.Created.IsNone && slot.Created != request.Created) return new(SlotVerdict.NoSuchSlot);
+        var slot = Table.Committed.Find(request.Name);
+        if (Table.Newest.Find(request.Name) is { } pending && FeedSlots.Is(pending) && pending.Created != slot?.Created)
+            return new(SlotVerdict.NotLeader);
+        if (slot is null || (!request.Created.IsNone && slot.Created != request.Created)) return new(SlotVerdict.NoSuchSlot);
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
         // No failover may bring back a parent's changes once its consumer has gone on to the children.

@@ -21,8 +21,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// <summary>After this long without a change, the consumer gets an empty chunk.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
 
-    /// <summary>A connected consumer keeps its slot active at this interval, even if it acknowledges nothing.</summary>
-    private static readonly TimeSpan SignOfLife = TimeSpan.FromSeconds(30);
+    /// <summary>A connected consumer keeps its slot active at least this often, even if it acknowledges nothing.</summary>
+    private static readonly TimeSpan SignOfLifeMax = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
@@ -55,7 +55,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         after = Lsn.Max(after, await PlaceOf(shard, slot, cancellation).ConfigureAwait(false));
         long seenAt = node.Time.GetTimestamp();
         // The first read does not wait, so the consumer of an idle shard gets an immediate response.
-        for (var wait = TimeSpan.Zero; ; wait = Quiet)
+        for (var wait = TimeSpan.Zero; ;)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
             if (records.Verdict == ReadVerdict.Unavailable) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
@@ -75,7 +75,9 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             records.Dispose();
 
             if (ends) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
-            if (node.Time.GetElapsedTime(seenAt) < SignOfLife) continue;
+            var interval = SignOfLife(shard, slot);
+            wait = interval < Quiet ? interval : Quiet;
+            if (node.Time.GetElapsedTime(seenAt) < interval) continue;
             seenAt = node.Time.GetTimestamp();
             await ConfirmAsync(shard, slot, Lsn.None).ConfigureAwait(false);
         }
@@ -84,6 +86,16 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// <summary>Acknowledges all changes through the LSN and releases their log. Returns an error or null. Idempotent.</summary>
     public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
         (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
+
+    /// <summary>A quarter of the idle limit, because a sign that is due may wait as long again for the end of a read.</summary>
+    private TimeSpan SignOfLife(int shard, string name)
+    {
+        if (node.Shards is not { } shards) return SignOfLifeMax;
+        var policy = shards.SlotPolicies.Current;
+        var own = shards.Directory[shard].Slots.Slots.FirstOrDefault(status => status.Slot.Name == name);
+        long limit = (own is null ? policy.Others : policy.LimitsOf(own.Slot)).IdleMicros;
+        return limit > 0 && limit / 4 < SignOfLifeMax.TotalMicroseconds ? TimeSpan.FromMicroseconds(limit / 4) : SignOfLifeMax;
+    }
 
     /// <summary>A large chunk holds a semaphore permit, which the caller releases.</summary>
     private async Task<CommittedRecords> ReadPieceAsync(int shard, ReadRecords request, CancellationToken cancellation)
@@ -147,12 +159,13 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 
     private async Task<T> Ask<T>(int shard, object request, CancellationToken cancellation)
     {
-        if (node.ShardActor(shard) is not { } actor) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        if (node.ShardActor(shard, out var ended) is not { } actor) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, ended);
         try
         {
-            return await actor.Ask<T>(request, Patience, cancellation).ConfigureAwait(false);
+            return await actor.Ask<T>(request, Patience, either.Token).ConfigureAwait(false);
         }
-        catch (AskTimeoutException)
+        catch (Exception e) when (e is AskTimeoutException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
         }

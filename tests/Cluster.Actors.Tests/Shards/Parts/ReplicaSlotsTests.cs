@@ -23,6 +23,20 @@ public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
     }
 
     [Fact]
+    public void A_slot_whose_successor_is_pending_does_not_answer_for_it()
+    {
+        var create = new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None);
+        Lead();
+        Parts.Slots.Serve(create, Node, Now);
+        Commit();
+        Posted.Clear();
+        foreach (var request in (SlotRequest[])[new DropSlot("feed"), create, new AdvanceSlot("feed", Lsn.None)])
+            Parts.Slots.Serve(request, Node, Now);
+        EndTurn();
+        Assert.Equal(SlotVerdict.NotLeader, Assert.Single(Posted.OfType<SlotAnswer>()).Verdict);
+    }
+
+    [Fact]
     public void A_replica_slot_is_limited_to_one_segment_if_no_log_is_kept()
     {
         Lead();

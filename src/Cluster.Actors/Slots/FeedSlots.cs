@@ -26,6 +26,8 @@ internal static class FeedSlots
     /// <summary>The seal may be pending. On a new leader it can be, although a consumer has read it elsewhere.</summary>
     public static bool HasSeal(ShardStore store) => MoveMark.PhaseOf(store.Find(MoveMark.Key)) == MovePhase.Sealed;
 
+    private static bool HasPause(ShardStore store) => MoveMark.PhaseOf(store.Find(MoveMark.Key)) == MovePhase.Paused;
+
     /// <summary>Null if no move stands in the request's way.</summary>
     public static SlotVerdict? Refusal(ShardStore store, bool isChild, SlotRequest request)
     {
@@ -35,7 +37,7 @@ internal static class FeedSlots
             return SlotVerdict.Moving; // I2
         if (request is DropSlot || store.ReplicationSlots.Newest.Find(name) is not null) return null;
         return IsSealed(store) ? SlotVerdict.Sealed // I1
-            : MoveMark.PhaseOf(store.Find(MoveMark.Key)) is MovePhase.Paused or MovePhase.Sealed ? SlotVerdict.Moving
+            : HasSeal(store) || (request is CreateSlot && HasPause(store)) ? SlotVerdict.Moving
             : null;
     }
 

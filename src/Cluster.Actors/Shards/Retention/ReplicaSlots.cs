@@ -17,6 +17,7 @@ internal sealed class ReplicaSlots(
     ReplicaContext context, SlotPolicies policies, long keepBytes, WaitingBatches waiting, ReplicaParking parking)
 {
     private const long IntervalMicros = 1_000_000;
+    private const long PassOnMicros = 100_000;
 
     private readonly ShardStore _store = context.Store;
     private readonly Leadership _leadership = context.Leadership;
@@ -24,6 +25,7 @@ internal sealed class ReplicaSlots(
     private readonly SlotKeeper _keeper = new();
     private readonly List<SlotOperation> _operations = [];
     private readonly Queue<(Lsn Lsn, IShardMailbox ReplyTo, SlotAnswer Answer)> _replies = new();
+    private readonly Dictionary<string, long> _passedOnAt = [];
     private long _tickedAt;
     private ReplicationSlotTable? _published;
 
@@ -183,11 +185,19 @@ internal sealed class ReplicaSlots(
         bool isFinal = slot.Kind == ReplicationSlotKind.Consumer && FeedSlots.HasSeal(_store);
         _keeper.Confirmed(slot, request.Through, isFinal ? _store.LastLsn : _store.CommitLsn, context.Stamp());
         var newest = _keeper.Newest(slot);
-        if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) new SlotClient(context.Router).KeepChildrenActive(context.Shard, slot.Name);
+        if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) PassOnSignOfLife(slot.Name, now);
         if ((request.Record || isFinal) && newest.Restart > slot.Restart) return RecordProgress(slot);
         // A parked leader would never record the progress.
         if (newest.Restart > slot.Restart && !_store.IsQuiet(slot.Restart, newest.Restart - 1)) parking.Unpark(now);
         return new(SlotVerdict.Done, newest);
+    }
+
+    /// <summary>Sealed children pass it on too. Without the interval it would take every path, of which each move adds more.</summary>
+    private void PassOnSignOfLife(string name, long now)
+    {
+        if (_passedOnAt.TryGetValue(name, out long last) && now - last < PassOnMicros) return;
+        _passedOnAt[name] = now;
+        new SlotClient(context.Router).KeepChildrenActive(context.Shard, name);
     }
 
     private Outcome Drop(DropSlot request)

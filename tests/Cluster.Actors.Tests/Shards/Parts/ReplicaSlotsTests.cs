@@ -1,5 +1,6 @@
 using Cluster.Actors.Slots;
 using Cluster.Storage;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Slots;
 using Xunit;
 
@@ -37,6 +38,31 @@ public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
     }
 
     [Fact]
+    public void A_paused_shard_creates_no_slot_but_still_says_that_one_is_missing()
+    {
+        Lead();
+        Mark(MovePhase.Paused);
+        Parts.Slots.Serve(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Node, Now);
+        Parts.Slots.Serve(new AdvanceSlot("feed", Lsn.None), Node, Now);
+        EndTurn();
+        Assert.Equal([SlotVerdict.Moving, SlotVerdict.NoSuchSlot], Posted.OfType<SlotAnswer>().Select(answer => answer.Verdict));
+    }
+
+    [Fact]
+    public void A_sealed_shard_passes_on_one_of_many_signs_of_life_that_come_together()
+    {
+        var router = Node.Services.Router;
+        router.Adopt(router.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]));
+        router.QueueOf(1).Attach(static () => { });
+        Lead();
+        Parts.Slots.Serve(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Node, Now);
+        Mark(MovePhase.Sealed);
+        Commit();
+        foreach (long later in (long[])[0, 1, 2, 250_000]) Parts.Slots.Serve(new AdvanceSlot("feed", Lsn.None), Node, Now + later);
+        Assert.Equal(2, router.QueueOf(1).Count);
+    }
+
+    [Fact]
     public void A_replica_slot_is_limited_to_one_segment_if_no_log_is_kept()
     {
         Lead();
@@ -46,4 +72,7 @@ public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
         Assert.NotEmpty(slots);
         Assert.All(slots, slot => Assert.Equal(Node.Local.Options.SegmentBytes, slot.RetainedBytes + slot.BytesBeforeLoss));
     }
+
+    private void Mark(MovePhase phase) =>
+        Store.AppendPut(Core.Term, Store.Log.LastTimestamp, session: default, MoveMark.Key, new MoveMark(phase, Move: 1).ToValue());
 }

@@ -53,7 +53,7 @@ public sealed class PageLog : IPageLogReader
 
     public async Task<byte[]> ReadPartAsync(int level, long last, long part, CancellationToken cancellation) =>
         await GetAsync(PageLogFormat.PartKey(Name, level, last, part), cancellation).ConfigureAwait(false)
-        ?? throw new PageLogException(PageLogProblem.NotFound, $"{Name} has no part {part} of transaction {last} at level {level}");
+        ?? throw NoPart(level, last, part);
 
     /// <summary>Asks the holder of a generation to release its lease. Only advice: no invariant depends on it.</summary>
     public Task RequestReleaseAsync(long generation, CancellationToken cancellation) =>
@@ -62,6 +62,16 @@ public sealed class PageLog : IPageLogReader
     /// <summary>The generation of the last request, or 0.</summary>
     public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
+
+    /// <summary>The first parts of as many leading entries as one round trip takes: at least one, and at most a part's bytes.</summary>
+    internal async Task<byte[][]> ReadFirstPartsAsync(IEnumerable<PageLogEntry> entries, CancellationToken cancellation)
+    {
+        long room = PageLogEntry.PartBytes;
+        var taken = entries.Take(EntriesPerRead).TakeWhile(entry => (room -= Math.Min(entry.Bytes, PageLogEntry.PartBytes)) >= 0).ToList();
+        var parts = await Keys.GetAsync(taken.ConvertAll(entry => PageLogFormat.PartKey(Name, entry.Level, entry.Last, 0)), _local)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        return [.. taken.Zip(parts, (entry, part) => part ?? throw NoPart(entry.Level, entry.Last, 0))];
+    }
 
     /// <summary>The notes of consecutive transactions. Null for one that has none, or was trimmed.</summary>
     internal Task<byte[]?[]> ReadNotesAsync(long first, int count, CancellationToken cancellation) =>
@@ -76,6 +86,9 @@ public sealed class PageLog : IPageLogReader
         var values = await Keys.GetAsync(keys, _local).WaitAsync(cancellation).ConfigureAwait(false);
         return [.. values.OfType<byte[]>().Select(value => PageLogFormat.ReadEntry(level, value))];
     }
+
+    private PageLogException NoPart(int level, long last, long part) =>
+        new(PageLogProblem.NotFound, $"{Name} has no part {part} of transaction {last} at level {level}");
 
     private async Task<byte[]?> GetAsync(byte[] key, CancellationToken cancellation) =>
         (await Keys.GetAsync([key], _local).WaitAsync(cancellation).ConfigureAwait(false))[0];

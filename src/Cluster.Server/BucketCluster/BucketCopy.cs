@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.PageLogs;
@@ -103,8 +104,10 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         long after = local || open.IsChecked ? bucket.Sequence : Math.Min(bucket.Sequence, Math.Max(0, head.Position - 1));
         if (after < head.Position)
         {
-            foreach (var entry in EntriesAfter(log, after))
-                foreach (byte[] batch in BucketLog.Read(log, entry, context.Stop)) bucket.ApplyReplicationBatch(batch);
+            long start = Stopwatch.GetTimestamp();
+            foreach (byte[] batch in BucketLog.Read(log, EntriesAfter(log, after), context.Stop)) bucket.ApplyReplicationBatch(batch);
+            if (Stopwatch.GetElapsedTime(start) is var time && time > context.Timeout)
+                context.Logger.LogInformation("The copy took {Seconds:F1} s to catch up from commit {After}", time.TotalSeconds, after);
         }
 
         if (bucket.Sequence < head.Position) throw Trimmed();
@@ -112,7 +115,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         return bucket;
     }
 
-    private IEnumerable<PageLogEntry> EntriesAfter(PageLog log, long after)
+    private IReadOnlyList<PageLogEntry> EntriesAfter(PageLog log, long after)
     {
         var entries = log.ListAsync(BucketLog.TransactionLevel, after, context.Stop).Await();
         if (entries is [var first, ..] && first.First == after + 1) return entries;

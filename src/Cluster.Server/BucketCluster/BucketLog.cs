@@ -51,11 +51,19 @@ internal static class BucketLog
         }
     }
 
-    /// <summary>Blocks.</summary>
-    public static IEnumerable<byte[]> Read(IPageLogReader log, PageLogEntry entry, CancellationToken cancellation)
+    /// <summary>The batches of the entries, in order. Blocks. Small entries share a round trip, because a log has thousands.</summary>
+    public static IEnumerable<byte[]> Read(PageLog log, IReadOnlyList<PageLogEntry> entries, CancellationToken cancellation)
     {
-        Task<byte[]> Part(long part) => log.ReadPartAsync(entry.Level, entry.Last, part, cancellation);
-        using var content = new PartStream(Part(0).Await(), entry.Bytes, Part);
+        for (int next = 0; next < entries.Count;)
+        {
+            foreach (byte[] firstPart in log.ReadFirstPartsAsync(entries.Skip(next), cancellation).Await())
+                foreach (byte[] batch in Read(log, entries[next++], firstPart, cancellation)) yield return batch;
+        }
+    }
+
+    private static IEnumerable<byte[]> Read(PageLog log, PageLogEntry entry, byte[] firstPart, CancellationToken cancellation)
+    {
+        using var content = new PartStream(firstPart, entry.Bytes, part => log.ReadPartAsync(entry.Level, entry.Last, part, cancellation));
         long left = entry.Bytes;
         while (left > 0) yield return Take(BitConverter.ToUInt32(Take(sizeof(uint))));
 

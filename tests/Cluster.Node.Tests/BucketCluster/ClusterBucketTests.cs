@@ -104,6 +104,18 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_copy_reads_many_transactions_per_round_trip_and_at_most_the_bytes_of_a_part()
+    {
+        await using ClusterBucket a = Node("a", snapshotAfterBytes: long.MaxValue), b = Node("b");
+        int[] ids = [.. Enumerable.Range(1, 300)];
+        foreach (int id in ids) await InsertAsync(a, id, bytes: id switch { 280 => 700_000, > 290 => 100_000, _ => 0 });
+        _keys.Reads.Clear();
+        Assert.Equal(string.Join(' ', ids), await IdsAsync(b));
+        Assert.InRange(_keys.Reads.Count, 1, 20);
+        Assert.Equal(PageLogEntry.PartBytes, _keys.Reads.Max());
+    }
+
+    [Fact]
     public async Task A_vacuum_shrinks_the_log_to_the_documents_and_every_copy_follows()
     {
         await using ClusterBucket stale = Node("b"), empty = Node("c");
@@ -265,10 +277,12 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await open.CloseAllAsync();
     }
 
-    private ClusterBucket Node(string name) => new(
+    private ClusterBucket Node(string name) => Node(name, snapshotAfterBytes: 1 << 20);
+
+    private ClusterBucket Node(string name, long snapshotAfterBytes) => new(
         new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
         {
-            SnapshotAfterBytes = 1 << 20,
+            SnapshotAfterBytes = snapshotAfterBytes,
         });
 
     private void Damage(int page, int offset = 100)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
 
@@ -15,7 +16,15 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     /// <summary>Likewise for an exchange without changes.</summary>
     public Func<Func<Task<WatchedValue>>, Task<WatchedValue>>? OnConfirm { get; set; }
 
-    public Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local) => _shard.GetAsync(keys, local);
+    /// <summary>The bytes that each read has returned.</summary>
+    public ConcurrentQueue<int> Reads { get; } = [];
+
+    public async Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local)
+    {
+        var values = await _shard.GetAsync(keys, local);
+        Reads.Enqueue(values.Sum(value => value?.Length ?? 0));
+        return values;
+    }
 
     public Task SetAsync(byte[] key, byte[] value) => _shard.SetAsync(key, value);
 

@@ -26,6 +26,10 @@ internal static class BucketApi
         {
             return (0, e.Message);
         }
+        catch (TaskCanceledException e)
+        {
+            throw new TimeoutException($"{node.Name} had not answered {request} by {DateTime.UtcNow:O}", e);
+        }
     }
 
     /// <summary>Repeats an idempotent request until it has a definite reply.</summary>

@@ -43,7 +43,10 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         }
         catch
         {
-            output.WriteLine(cluster.Logs());
+            // A load reports its failure only when it stops, so the cause may lie far before the tails of the logs.
+            using var logs = new Folder { Keep = true };
+            foreach (var node in cluster.All) node.Log.WriteTo(Path.Combine(logs.Path, node.Name + ".log"));
+            output.WriteLine($"{cluster.Logs()}\nThe whole logs are in {logs.Path}");
             throw;
         }
 

@@ -48,6 +48,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 
     [Fact]
+    public void A_lossy_link_to_a_leader_that_commits_slowly_causes_no_flood_of_forwards() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 17409459, HasFeeds = true }).MessagesLost > 0);
+
+    [Fact]
     public void Moves_and_failovers_lose_no_feed_slot_and_no_confirmation_of_a_parents_end()
     {
         var run = new SeedRun(new SimulationOptions { Seed = 1, HasFeeds = true }, seeds: 30, workers: 2);

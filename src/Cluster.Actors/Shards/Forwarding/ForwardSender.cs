@@ -11,6 +11,7 @@ namespace Cluster.Actors.Shards;
 /// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome.
 /// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
 /// long replies, because the session table does not keep them.
+/// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
 internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
@@ -24,11 +25,13 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>After this long without a new request, the leader is asked whether it has received everything.</summary>
     private const long CheckMicros = 200_000;
 
+    /// <summary>F5: after a burst of rejected streams, one begins per interval.</summary>
+    private const long RestartMicros = 200_000, RestartBurst = 32;
+
     private readonly RingDeque<CommandBatch> _queued = new();
     private readonly RingDeque<InFlight> _inFlight = new();
     private readonly ForwardDoubts _doubts = new(shard);
     private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
-
 
     /// <summary>Each stream has its own, so that requests to an unreachable leader hold up none to the next.</summary>
     private ForwardBacklog _backlog = new(settings, time);
@@ -40,6 +43,10 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private long _sentThrough;
     private long _stream = firstStream;
     private long _nextNumber = 1;
+
+    // F5: the earliest start of the current stream, and whether the stream waits for it.
+    private long _restartAt = long.MinValue;
+    private bool _isPaced;
 
     // The presumed leader and its term. It is not usable if it is unknown or has rejected a stream in that term.
     private Guid _leader;
@@ -122,6 +129,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         _leader = leader;
         _term = _ledTerm = term;
         _usable = true;
+        (_restartAt, _isPaced) = (long.MinValue, false);
         Pump();
     }
 
@@ -167,7 +175,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         }
         else
         {
-            Returned(from, reply);
+            Returned(from, reply, now);
         }
 
         bool news = reply.Term > _term || (reply.Term == _term && !_usable && (reply.Leader != _leader || reply.Leader == from));
@@ -207,6 +215,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
         while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
         if (now >= _drain?.EndsAt) EndStream();
+        if (now >= _restartAt) _isPaced = false;
         _doubts.Tick(now, _timeoutMicros);
         Pump();
         if (_usable && !IsDraining && _inFlight.Count > 0) Check(now);
@@ -242,7 +251,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private void Pump()
     {
         if (IsDraining && _inFlight.Count == 0) EndStream();
-        while (_usable && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
+        while (_usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
         {
             var batch = _queued.PopFront();
             if (batch.FollowsDeferred)
@@ -319,7 +328,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     }
 
     /// <summary>The current stream was rejected from some number on, or is stale.</summary>
-    private void Returned(Guid from, ForwardReply reply)
+    private void Returned(Guid from, ForwardReply reply, long now)
     {
         if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving)
             while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1].Number >= reply.Number)
@@ -336,6 +345,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         {
             // It still leads. If it remembers a later stream of this node, the clock that numbered the streams went back.
             if (reply.Outcome == ForwardOutcome.Stale) _stream += 1L << 40;
+            _restartAt = Math.Max(_restartAt, now - RestartBurst * RestartMicros) + RestartMicros;
+            _isPaced = now < _restartAt;
             return;
         }
 

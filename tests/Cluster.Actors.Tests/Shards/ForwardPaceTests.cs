@@ -29,7 +29,7 @@ public sealed class ForwardPaceTests : IShardPeers
         Reject(now: 200_000);
         Assert.Equal(34, _sent.Count);
         _sender.Tick(now: 400_000);
-        Assert.Equal((_leader, 35), _sent[^1]);
+        Assert.Equal((35, _leader), (_sent.Count, _sent[^1].To));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Azure.Storage.Blobs;
@@ -22,7 +23,7 @@ public sealed class Azurite : IDisposable
         ];
         _process = Process.Start(new ProcessStartInfo("azurite-blob", arguments)
         {
-            RedirectStandardOutput = true, Environment = { ["AZURITE_ACCOUNTS"] = $"{Account}:{Key}" },
+            RedirectStandardOutput = true, RedirectStandardError = true, Environment = { ["AZURITE_ACCOUNTS"] = $"{Account}:{Key}" },
         })!;
         var listening = new TaskCompletionSource<string?>();
         _process.OutputDataReceived += (_, line) =>
@@ -31,10 +32,13 @@ public sealed class Azurite : IDisposable
                 listening.TrySetResult(line.Data?.Split(' ')[^1]);
         };
         _process.BeginOutputReadLine();
+        var errors = new ConcurrentQueue<string?>();
+        _process.ErrorDataReceived += (_, line) => errors.Enqueue(line.Data);
+        _process.BeginErrorReadLine();
         if (!listening.Task.Wait(TimeSpan.FromMinutes(3)) || listening.Task.Result is null)
         {
             Dispose();
-            throw new InvalidOperationException("Azurite does not listen");
+            throw new InvalidOperationException($"Azurite does not listen: {string.Join('\n', errors)}");
         }
 
         Endpoint = $"{listening.Task.Result}/{Account}";

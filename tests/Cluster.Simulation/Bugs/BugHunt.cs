@@ -9,12 +9,12 @@ internal static class BugHunt
     public static IEnumerable<string> Names =>
         Enum.GetNames<PlantedBug>().Concat(Enum.GetNames<SeamBug>()).Where(static name => name != nameof(SeamBug.None));
 
-    /// <summary>The first violation from seed 1 on, or null.</summary>
-    public static SimulationFailedException? Find(string bug, int seedsMax)
+    /// <summary>The first violation in the seeds 1 to <paramref name="seedsMax"/>, tried in a circle, or null.</summary>
+    public static SimulationFailedException? Find(string bug, int seedsMax, int first = 1)
     {
-        for (int seed = 1; seed <= seedsMax; seed++)
+        for (int tried = 0; tried < seedsMax; tried++)
         {
-            var options = OptionsOf(bug, (ulong)seed);
+            var options = OptionsOf(bug, (ulong)((first - 1 + tried) % seedsMax + 1));
             try
             {
                 SimulatedWorld.Run(options);

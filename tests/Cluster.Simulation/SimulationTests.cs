@@ -48,6 +48,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 8025436 }) is { SyncFailures: > 0, MovesFinished: > 0 });
 
     [Fact]
+    public void A_repair_whose_process_dies_before_its_sync_is_completed_by_the_kernels_write_back() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 19406388, Moves = true }).MovesFinished > 0);
+
+    [Fact]
     public void A_lossy_link_to_a_leader_that_commits_slowly_causes_no_flood_of_forwards() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 17409459, HasFeeds = true }).MessagesLost > 0);
 

@@ -37,10 +37,12 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         // The shared WAL would hide damage that a running replica still meets. A repair whose sync has failed is only in the page cache.
         var cached = node.Disk.Files.Fork();
         cached.DeleteFolder($"{SimulatedDisk.Folder}/{SharedWal.FolderName}");
-        if (node.HasFolder(shard) && (Fails(cached) || Fails(node.Disk.Files.AfterPowerLoss(new Random(0)))))
+        if (node.HasFolder(shard) && (Fails(cached) || Fails(Disk().AfterPowerLoss(new Random(0)))))
             return true;
         _hits.RemoveAll(IsThere);
         return false;
+
+        SimulatedFileLayer Disk() => world.Faults.IsActive ? node.Disk.Files : node.Disk.AfterWriteBack(shard);
 
         bool Fails(SimulatedFileLayer files) =>
             files.FolderExists(SimulatedDisk.FolderOf(shard)) && !LogVerifier.Verify(files, SimulatedDisk.FolderOf(shard)).Opens;

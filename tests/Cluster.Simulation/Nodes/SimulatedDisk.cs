@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
@@ -16,6 +17,7 @@ internal sealed class SimulatedDisk : ICrashPoints
 
     private readonly SimulatedWorld _world;
     private readonly SimulationRandom _random;
+    private readonly HashSet<string> _interruptedSyncs = [];
     private SimulatedFileLayer? _afterCrash;
     private int _boots = 1;
     private bool _isWorking;
@@ -88,9 +90,23 @@ internal sealed class SimulatedDisk : ICrashPoints
 
     public void Heal() => (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt) = (1, 0, false, 0, null);
 
+    /// <summary>A copy in which the kernel has written back the shard's files that a process was about to sync when it died.</summary>
+    public SimulatedFileLayer AfterWriteBack(ShardGroup shard)
+    {
+        var files = Files.Fork();
+        foreach (string path in _interruptedSyncs.Intersect(files.ListFiles(FolderOf(shard)).Select(name => $"{FolderOf(shard)}/{name}")))
+        {
+            using var file = files.Open(path, FileOpening.Write);
+            file.Sync();
+        }
+
+        return files;
+    }
+
     private SimulatedFileLayer LosePower()
     {
         _boots++;
+        _interruptedSyncs.Clear();
         return Files.AfterPowerLoss(new Random((int)_random.Next()));
     }
 
@@ -99,6 +115,8 @@ internal sealed class SimulatedDisk : ICrashPoints
         if (operation.Name != "read" && OperationsUntilCrash > 0 && --OperationsUntilCrash == 0 && !HasCrashed)
         {
             _world.Trace($"crash before {operation.Name} {operation.Path}");
+            if (operation.Name == "sync")
+                _interruptedSyncs.Add(operation.Path);
             _afterCrash = _random.Chance(0.5) ? LosePower() : Files.Fork();
         }
 

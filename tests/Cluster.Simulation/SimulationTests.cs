@@ -52,6 +52,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 19406388, Moves = true }).MovesFinished > 0);
 
     [Fact]
+    public void A_replica_that_cannot_repair_a_segment_keeps_it_for_a_slot_while_others_have_its_records() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 19438782, Moves = true }).BlocksZeroed > 0);
+
+    [Fact]
     public void A_lossy_link_to_a_leader_that_commits_slowly_causes_no_flood_of_forwards() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 17409459, HasFeeds = true }).MessagesLost > 0);
 

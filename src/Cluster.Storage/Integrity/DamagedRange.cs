@@ -32,6 +32,9 @@ internal sealed class DamagedRange
     /// <summary>No replica was out of reach in the last attempt.</summary>
     public bool AllHaveAnswered { get; set; }
 
+    /// <summary>In the last attempt, another replica had the records from this one to the end of the range intact.</summary>
+    public Lsn? HeldFrom { get; set; }
+
     /// <summary>The values that <see cref="Loss"/> describes, with their stored keys if known. Replaced, never changed.</summary>
     internal Dictionary<ValueLocation, byte[]?> Missing { get; set; } = [];
 

@@ -33,6 +33,9 @@ internal sealed class RepairAttempt(
     /// <summary>Some replica has not answered.</summary>
     public bool HasTimedOut => _asked.Count > 0;
 
+    /// <summary>From which record on another replica has the rest of the range.</summary>
+    public Lsn? HeldFrom { get; private set; }
+
     public void Receive(Guid from, RepairAnswer answer)
     {
         if (_asked.Remove((from, answer.Query))) _answers.Add(answer);
@@ -46,7 +49,7 @@ internal sealed class RepairAttempt(
         int copies = _answers.Count(static answer => answer.Query.Kind != RepairQueryKind.LiveValues);
         if (copies > _triedWith)
         {
-            if (TryRun(answers => files.Mend(range, answers))) _triedWith = copies;
+            if (TryRun(Mend)) _triedWith = copies;
             return true;
         }
 
@@ -65,6 +68,12 @@ internal sealed class RepairAttempt(
         if (files is not StoreRepair store || (usable == _salvagedWith && (goesOn || _hasSalvaged))) return goesOn;
         if (TryRun(answers => store.Salvage(range, answers))) (_salvagedWith, _hasSalvaged) = (usable, true);
         return true;
+    }
+
+    private void Mend(RepairAnswer[] answers)
+    {
+        HeldFrom = FileRepair.HeldFrom(range, answers);
+        files.Mend(range, answers);
     }
 
     private bool TryRun(Action<RepairAnswer[]> step)

@@ -23,6 +23,17 @@ internal abstract class FileRepair
         range.Extent.Last,
         (int)Math.Min(int.MaxValue, (2L * range.Bytes) + SurplusBytes));
 
+    /// <summary>The first record from which one of the answers has the rest of the range intact. Null if none has its last.</summary>
+    public static Lsn? HeldFrom(DamagedRange range, IEnumerable<RepairAnswer> answers) =>
+        answers.Where(static answer => answer.Query.Kind == RepairQueryKind.Records).Min(answer =>
+        {
+            var held = Copy.ReadAll(answer.Copies).Where(static copy => copy.IsVerified).Select(static copy => copy.Lsn).ToHashSet();
+            Lsn? from = null;
+            for (var lsn = range.Extent.Last; held.Contains(lsn); lsn -= 1)
+                from = lsn;
+            return from;
+        });
+
     public virtual RepairAnswer Answer(RepairQuery query)
     {
         var answer = new ArrayBufferWriter<byte>();

@@ -14,10 +14,12 @@ namespace Cluster.Storage.Keys.Merge;
 ///   longer: a replica resyncs, a consumer learns that its records are released, and the archive records a gap.
 /// I4 That releases the intact segments before it too. So it waits until their readers have passed them, unless a replica is held up.
 /// I5 Others may lack only the start of the extent, and have all that slots need. So a leader hands over after <see cref="Stall"/>.
+/// I6 While another replica has all that, slots get <see cref="Hold"/> instead. It is limited, because that replica may be unable to lead
+///   or to read them. It does not apply if a replica is held up, because a majority may depend on its resync.
 /// </summary>
 internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeyState state)
 {
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10), Stall = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10), Stall = TimeSpan.FromSeconds(2), Hold = TimeSpan.FromMinutes(5);
 
     private volatile ShardManifest? _committed;
     private (Segment? Segment, long At) _blocking, _passing;
@@ -130,7 +132,8 @@ internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeySt
         if (segment != _blocking.Segment || !(segment?.Last >= state.Slots.Floor))
             _blocking = (segment, time.GetTimestamp());
         var waited = time.GetElapsedTime(_blocking.At);
-        options.Damage.HoldsUpSlots = waited >= Stall && waited < Grace;
+        var isHeld = waited < Hold && Newest(range => range.Extent.Last <= Merged && IsHeldElsewhere(range)) is not null;
+        options.Damage.HoldsUpSlots = waited >= Stall && (waited < Grace || isHeld);
         if (waited >= Grace)
         {
             foreach (var range in options.Damage.Ranges.Where(range => range.IsDispensable && range.Extent.Last <= Merged))
@@ -138,18 +141,25 @@ internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeySt
         }
 
         segment = Newest(range =>
-            range.AllHaveAnswered && range.Extent.Last >= state.Slots.Floor && range.Extent.Last <= Merged && MayPass(range));
+            range.AllHaveAnswered && range.Extent.Last >= state.Slots.Floor && range.Extent.Last <= Merged && MayPass(range)
+            && !(isHeld && IsHeldElsewhere(range)));
         if (segment != _passing.Segment)
             _passing = (segment, time.GetTimestamp());
         else if (segment is not null && time.GetElapsedTime(_passing.At) >= Grace)
             Volatile.Write(ref _slotFloorMin, segment.Last.Next.Value);
     }
 
+    /// <summary>I6.</summary>
+    private bool IsHeldElsewhere(DamagedRange range) =>
+        range.Extent.Last >= state.Slots.Floor && range.HeldFrom <= Lsn.Max(range.Extent.First, state.Slots.Floor)
+        && !HoldsUpReplica(range);
+
     /// <summary>I4.</summary>
     private bool MayPass(DamagedRange range) =>
-        state.Slots.Floor >= Array.Find(log.Segments, segment => segment.Checked == range.File)?.First
-        || state.Slots.Committed.Slots.Any(slot =>
-            slot is { IsValid: true, Kind: ReplicationSlotKind.Replica } && slot.Restart <= range.Extent.Last);
+        state.Slots.Floor >= Array.Find(log.Segments, segment => segment.Checked == range.File)?.First || HoldsUpReplica(range);
+
+    private bool HoldsUpReplica(DamagedRange range) => state.Slots.Committed.Slots.Any(slot =>
+        slot is { IsValid: true, Kind: ReplicationSlotKind.Replica } && slot.Restart <= range.Extent.Last);
 
     /// <summary>Records that a slot still needs are on the other replicas too, so it is worth waiting for all their answers.</summary>
     private Segment? NewestSegment() =>

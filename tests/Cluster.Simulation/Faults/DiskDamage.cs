@@ -117,6 +117,7 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         _hits.Add(new Hit(shard, node, first, last));
         HasStruck = true;
         _files.Add((node, path));
+        node.Disk.ForgetInterruptedSync(path);
         Damage(node, path, from, to, mayZero: isBad || from > 0);
 
         bool IsHit(SimulatedNode other) =>

@@ -103,6 +103,9 @@ internal sealed class SimulatedDisk : ICrashPoints
         return files;
     }
 
+    /// <summary>A sync that was interrupted before a file was damaged does not stand for the sync of its repair.</summary>
+    public void ForgetInterruptedSync(string path) => _interruptedSyncs.Remove(path);
+
     private SimulatedFileLayer LosePower()
     {
         _boots++;

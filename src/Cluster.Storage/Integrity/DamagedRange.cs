@@ -48,6 +48,9 @@ internal sealed class DamagedRange
     /// <summary>Slots have had their time to pass it, so snapshots leave its segment out.</summary>
     internal bool IsPassed { get; set; }
 
+    /// <summary>The timestamp at which slots began to wait here for records that another replica has.</summary>
+    internal long? HeldSince { get; set; }
+
     internal bool IsDispensable => IsGivenUp && IsSalvaged;
 
     /// <summary>Rises when a read that has failed should be tried again.</summary>

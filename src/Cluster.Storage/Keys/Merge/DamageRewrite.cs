@@ -14,8 +14,8 @@ namespace Cluster.Storage.Keys.Merge;
 ///   longer: a replica resyncs, a consumer learns that its records are released, and the archive records a gap.
 /// I4 That releases the intact segments before it too. So it waits until their readers have passed them, unless a replica is held up.
 /// I5 Others may lack only the start of the extent, and have all that slots need. So a leader hands over after <see cref="Stall"/>.
-/// I6 While another replica has all that, slots get <see cref="Hold"/> instead. It is limited, because that replica may be unable to lead
-///   or to read them. It does not apply if a replica is held up, because a majority may depend on its resync.
+/// I6 While another replica has all that, slots get <see cref="Hold"/> instead, from when they come to that segment. It is limited, because
+///   that replica may be unable to lead or to read them. It does not apply if a replica is held up: a majority may depend on its resync.
 /// </summary>
 internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeyState state)
 {
@@ -132,7 +132,9 @@ internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeySt
         if (segment != _blocking.Segment || !(segment?.Last >= state.Slots.Floor))
             _blocking = (segment, time.GetTimestamp());
         var waited = time.GetElapsedTime(_blocking.At);
-        var isHeld = waited < Hold && Newest(range => range.Extent.Last <= Merged && IsHeldElsewhere(range)) is not null;
+        foreach (var range in options.Damage.Ranges.Where(IsHeldElsewhere))
+            range.HeldSince ??= time.GetTimestamp();
+        var isHeld = Newest(IsHeld) is not null;
         options.Damage.HoldsUpSlots = waited >= Stall && (waited < Grace || isHeld);
         if (waited >= Grace)
         {
@@ -142,7 +144,7 @@ internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeySt
 
         segment = Newest(range =>
             range.AllHaveAnswered && range.Extent.Last >= state.Slots.Floor && range.Extent.Last <= Merged && MayPass(range)
-            && !(isHeld && IsHeldElsewhere(range)));
+            && !IsHeld(range));
         if (segment != _passing.Segment)
             _passing = (segment, time.GetTimestamp());
         else if (segment is not null && time.GetElapsedTime(_passing.At) >= Grace)
@@ -150,9 +152,13 @@ internal sealed class DamageRewrite(ShardLogOptions options, ShardLog log, KeySt
     }
 
     /// <summary>I6.</summary>
+    private bool IsHeld(DamagedRange range) =>
+        IsHeldElsewhere(range) && range.HeldSince is { } since && options.Environment.Time.GetElapsedTime(since) < Hold;
+
+    /// <summary>Slots have come to its segment, and another replica has what they need of it.</summary>
     private bool IsHeldElsewhere(DamagedRange range) =>
-        range.Extent.Last >= state.Slots.Floor && range.HeldFrom <= Lsn.Max(range.Extent.First, state.Slots.Floor)
-        && !HoldsUpReplica(range);
+        range.IsDispensable && range.Extent.Last <= Merged && range.Extent.Last >= state.Slots.Floor
+        && range.HeldFrom <= Lsn.Max(range.Extent.First, state.Slots.Floor) && MayPass(range) && !HoldsUpReplica(range);
 
     /// <summary>I4.</summary>
     private bool MayPass(DamagedRange range) =>

@@ -56,6 +56,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 19438782, Moves = true }).BlocksZeroed > 0);
 
     [Fact]
+    public void A_driver_whose_replica_is_closed_does_not_keep_breaking_the_copy_of_the_next() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 20115106, HasFeeds = true }).MovesFinished > 0);
+
+    [Fact]
     public void A_lossy_link_to_a_leader_that_commits_slowly_causes_no_flood_of_forwards() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 17409459, HasFeeds = true }).MessagesLost > 0);
 

@@ -47,15 +47,14 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         bool isMoving = layout is { Map.IsMoving: true };
         if (!isMoving) Timers.CancelAll();
         else if (!Timers.IsTimerActive(Name)) Timers.StartPeriodicTimer(Name, Name, ReviewInterval);
-        // Without a known leader a running driver goes on: this node may be the next one.
-        var leader = isMoving ? shards.Directory[layout!.Map.Parents[0]].Leadership.Leader : Guid.Empty;
-        if (_driver is var (move, client) && (move != layout?.Map.Moves || (leader is not null && leader != node.Contact.Self.Id)))
+        var (first, self) = (isMoving ? shards.Directory[layout!.Map.Parents[0]] : null, node.Contact.Self.Id);
+        if (_driver is var (move, client) && (move != layout?.Map.Moves || first is null || !MoveDriver.MayGoOn(first, self)))
         {
             client.Stop();
             _driver = null;
         }
 
-        if (_driver is null && leader == node.Contact.Self.Id) Start(layout!);
+        if (_driver is null && first?.Leadership.Leader == self) Start(layout!);
     }
 
     private void Start(ShardLayout first)

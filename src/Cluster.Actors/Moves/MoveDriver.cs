@@ -30,6 +30,10 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
     public static string Objecting(string what) =>
         $"{what}, and would get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
+    /// <summary>Without a known leader, this node may be the next one. But a closed replica does not learn of another.</summary>
+    public static bool MayGoOn(ShardCell firstParent, Guid self) =>
+        firstParent.Leadership.Leader is { } leader ? leader == self : firstParent.IsRunning;
+
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()
     {

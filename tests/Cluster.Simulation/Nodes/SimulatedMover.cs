@@ -15,14 +15,14 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
     public void Review()
     {
         var layout = Node.Layout!;
-        var leader = layout.Map.IsMoving ? directory[layout.Map.Parents[0]].Leadership.Leader : Guid.Empty;
-        if (_driver is var (move, client) && (move != layout.Map.Moves || (leader is not null && leader != Node.Id)))
+        var first = layout.Map.IsMoving ? directory[layout.Map.Parents[0]] : null;
+        if (_driver is var (move, client) && (move != layout.Map.Moves || first is null || !MoveDriver.MayGoOn(first, Node.Id)))
         {
             world.Loop.After(world.Faults.Sometimes(0.5) ? world.Random.Around(500_000) : 0, client.Stop);
             _driver = null;
         }
 
-        if (_driver is null && leader == Node.Id)
+        if (_driver is null && first?.Leadership.Leader == Node.Id)
             _ = RunAsync(layout);
     }
 

@@ -126,6 +126,19 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
         Assert.Equal("2", (await client.AnswerAsync("GET", "b")).Text);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task A_readonly_command_on_any_replica_cancels_the_move_that_would_part_its_keys(int node)
+    {
+        using var client = _cluster.All[node].Connect();
+        Assert.True((await client.AnswerAsync("SET", "large", new string('x', 1000))).IsOk);
+        await client.AnswerAsync("READONLY");
+        var ending = Moves.EndAsync(_cluster, await Moves.BeginAsync(_cluster, "4 RATE 1b"));
+        while (!ending.IsCompleted) Assert.Empty((await client.AnswerAsync("SINTER", "a", "b")).Items!);
+        Assert.Matches("state=cancelled .*SINTER with keys that would be in different shards", await ending);
+    }
+
     [Fact]
     public async Task A_blocked_command_cancels_the_move_that_would_part_its_keys_and_a_dropped_shard_answers_its_waiters()
     {

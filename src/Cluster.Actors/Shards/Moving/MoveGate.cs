@@ -95,14 +95,12 @@ internal sealed class MoveGate
     /// <summary>Looks for commands whose keys the move would part.</summary>
     public void Review(CommandBatch batch)
     {
-        if (MapToReview() is not { } map) return;
-        for (int i = 0; i < batch.Count; i++)
-        {
-            if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
-            if (CommandHome.Of(batch, i, map, _shard) == CommandHome.Several && CommandHome.NameOf(batch, i) is { } name)
-                Objection = $"a client has sent {name} with keys that would be in different shards (database {batch[i].Database})";
-        }
+        if (MapToReview() is { } map && ObjectionTo(batch, map) is { } objection) Objection = objection;
     }
+
+    /// <summary>A READONLY batch whose keys the move would part goes to the leader, because the driver asks only there.</summary>
+    public bool NeedsReview(CommandBatch batch) =>
+        Committed == MovePhase.Moving && MapAfter() is { } map && ObjectionTo(batch, map) is not null;
 
     /// <summary>The command needs those keys, which it may not have declared. A worker may call it too: it only sets a text.</summary>
     public void Review(ref ReviewedCommand command, KeyRange keys)
@@ -117,8 +115,21 @@ internal sealed class MoveGate
             Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which would not be in its shard";
     }
 
-    private ShardMap? MapToReview() =>
-        Phase == MovePhase.Moving && Objection.Length == 0 && _router.Map is var map && map.Parents.Contains(_shard) ? map.Finished : null;
+    private string? ObjectionTo(CommandBatch batch, ShardMap map)
+    {
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
+            if (CommandHome.Of(batch, i, map, _shard) == CommandHome.Several && CommandHome.NameOf(batch, i) is { } name)
+                return $"a client has sent {name} with keys that would be in different shards (database {batch[i].Database})";
+        }
+
+        return null;
+    }
+
+    private ShardMap? MapToReview() => Phase == MovePhase.Moving && Objection.Length == 0 ? MapAfter() : null;
+
+    private ShardMap? MapAfter() => _router.Map is var map && map.Parents.Contains(_shard) ? map.Finished : null;
 
     private bool IsServing(MovePhase phase) => phase is MovePhase.Moving or MovePhase.Open || (phase == MovePhase.None && BornIn == 0);
 }

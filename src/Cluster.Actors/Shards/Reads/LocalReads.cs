@@ -24,7 +24,7 @@ internal sealed class LocalReads(
     /// <summary>On a leader, a read with a staleness bound is evaluated like any other read.</summary>
     public bool Serves(CommandBatch batch) =>
         batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
-        && ((freshness.IsComplete && move.ServesCommitted) || batch.IsAdministrative);
+        && ((freshness.IsComplete && move.ServesCommitted && !move.NeedsReview(batch)) || batch.IsAdministrative);
 
     /// <summary>Returns false if the batch needs the leader after all.</summary>
     public bool TryRead(CommandBatch batch, ValueFetch? heads = null)

@@ -19,6 +19,17 @@ internal static class Client
         return line is ['$', not '-', ..] ? await reader.ReadLineAsync() : line;
     }
 
+    /// <summary>The whole text of all replies.</summary>
+    public static async Task<string> RepliesAsync(this ClusterNode node, params string[] commands)
+    {
+        using var deadline = new CancellationTokenSource(Patience);
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPEndPoint.Parse(node.Endpoint), deadline.Token);
+        await socket.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"{string.Join("\r\n", commands)}\r\nQUIT\r\n"), deadline.Token);
+        using var reader = new StreamReader(socket.GetStream());
+        return await reader.ReadToEndAsync(deadline.Token);
+    }
+
     /// <summary>Returns when the move has finished.</summary>
     public static async Task ReshardAsync(this ClusterNode node, string goal)
     {

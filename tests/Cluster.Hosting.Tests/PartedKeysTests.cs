@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-using System.Text;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -37,11 +34,8 @@ public sealed class PartedKeysTests
         using var deadline = new CancellationTokenSource(Client.Patience);
         while (true)
         {
-            using var socket = new TcpClient();
-            await socket.ConnectAsync(IPEndPoint.Parse(node.Endpoint), deadline.Token);
-            await socket.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"{string.Join("\r\n", commands)}\r\nQUIT\r\n"), deadline.Token);
-            using var reader = new StreamReader(socket.GetStream());
-            Assert.DoesNotMatch("(?m)^-", await reader.ReadToEndAsync(deadline.Token));
+            deadline.Token.ThrowIfCancellationRequested();
+            Assert.DoesNotMatch("(?m)^-", await node.RepliesAsync(commands));
             string status = (await node.CallAsync("CLUSTER RESHARD STATUS"))!;
             if (status.Contains("state=cancelled") || status.Contains("state=finished")) return status;
         }

@@ -38,8 +38,8 @@ internal sealed class SystemKeyMove(ShardMap map, IChildWrites to)
         else if (key.StartsWith(StoredScripts.SourcePrefix)) _scripts.Change(parent, key, value, isPut);
         else if (name.StartsWith("fn/"u8))
         {
-            // Every shard has all acknowledged changes of the functions, and one shard's keys agree with each other.
-            if (parent != map.Parents[0]) return;
+            // One shard's keys agree with each other. The first shard orders the changes, so its successor must lack none.
+            if (parent != (map.Parents.Contains(map.First) ? map.First : map.Parents[0])) return;
             foreach (int child in map.Children) Send(child, key, value, isPut);
         }
         else if (key.SequenceEqual(ImportCommands.Pin))

@@ -73,6 +73,9 @@ internal sealed class ShardMap
     /// <summary>The number of the newest move, whatever became of it. 0 before the first.</summary>
     public int Moves { get; }
 
+    /// <summary>The serving shard with hash slot 0 of database 0. After a move, others may have lower numbers.</summary>
+    public int First => ShardOf(0, slot: 0);
+
     public bool IsMoving => !Children.IsEmpty;
 
     /// <summary>Orders the maps of a cluster by which shards serve: a later one has a higher value.</summary>

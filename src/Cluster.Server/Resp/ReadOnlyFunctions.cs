@@ -38,7 +38,7 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
         var batch = CommandBatch.Rent();
         batch.Owner = this;
         batch.AddCall(list.Arguments, writes: false, protocol: 2);
-        if (router.QueueOf(0).Submit(batch)) return;
+        if (router.QueueOf(router.Map.First).Submit(batch)) return;
         batch.Release();
         Volatile.Write(ref _isAsking, 0);
     }

@@ -78,6 +78,15 @@ public sealed class SystemKeyMoveTests : IChildWrites
         Assert.All([2, 3, 4], child => Assert.Equal("first"u8.ToArray(), Stored(child, "fn/catalog")));
     }
 
+    [Fact]
+    public void Children_get_the_functions_of_the_shard_that_orders_their_changes_also_if_its_number_is_not_the_lowest()
+    {
+        var split = ShardMap.Initial(2).WithMoveTo([KeyRange.Initial(0, 4), KeyRange.Initial(1, 4), KeyRange.Initial(1, 2)]).Finished;
+        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this);
+        foreach (int parent in split.Serving) move.Change(parent, ScriptKeys.Of("fn/catalog"), [(byte)parent], isPut: true);
+        Assert.Equal([2], Stored(4, "fn/catalog"));
+    }
+
     [Theory]
     [InlineData("new-kind", "unknown kind")]
     [InlineData("sc/new-kind", "unknown kind")]

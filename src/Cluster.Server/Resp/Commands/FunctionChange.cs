@@ -20,8 +20,6 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
     /// <summary>An attempt fails when that of another change succeeds, so about this many clients may change functions at once.</summary>
     private const int AttemptsMax = 1000;
 
-    private int Origin => shards.Map.ShardOf(0, slot: 0);
-
     public static bool IsOne(CommandArguments function) => function.Count > 1
         && (function.Is(1, "LOAD"u8) || function.Is(1, "DELETE"u8) || function.Is(1, "FLUSH"u8) || function.Is(1, "RESTORE"u8));
 
@@ -45,14 +43,14 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
     /// <summary>An error such as "already exists" is followed by the copies too. So repeating an interrupted change completes it.</summary>
     private async Task<byte[]> RunAsync(CommandBatch command)
     {
-        var reply = await AskAsync(Origin, command, new ConnectionSession()).ConfigureAwait(false);
+        var reply = await AskAsync(shards.Map.First, command, new ConnectionSession()).ConfigureAwait(false);
         if (reply.IsRefused) return reply.Resp;
         string? failure = null;
         // A copy to a shard that is sealed meanwhile reaches only one of its children.
         for (ShardMap? copied = null; copied?.Stage != shards.Map.Stage;)
         {
             (copied, failure) = (shards.Map, null);
-            await Parallel.ForEachAsync(copied.Serving.Remove(copied.ShardOf(0, slot: 0)), Copies, async (shard, _) =>
+            await Parallel.ForEachAsync(copied.Serving.Remove(copied.First), Copies, async (shard, _) =>
             {
                 if (await CopyAsync(shard).ConfigureAwait(false) is { } cause)
                     failure = $"UNKNOWN outcome unknown, shard={shard} term=? lsn=? "
@@ -73,7 +71,9 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
             watch.Add(CommandKind.Watch, ScriptCommands.CopyGuard);
             var token = await AskAsync(shard, watch, session).ConfigureAwait(false);
             if (token.Error is not null) return token.Error;
-            var dump = await AskAsync(Origin, Function(writes: false, [.. "DUMP"u8]), session).ConfigureAwait(false);
+            // The watch may have gone to the new first shard, where a copy would undo later changes. The caller goes on with the children.
+            if (!shards.Map.Is(shard, ShardLife.Serving)) return null;
+            var dump = await AskAsync(shards.Map.First, Function(writes: false, [.. "DUMP"u8]), session).ConfigureAwait(false);
             if (dump.Error is not null) return dump.Error;
 
             byte[] payload = dump.Bytes[(dump.Bytes.AsSpan().IndexOf((byte)'\n') + 1)..^2];

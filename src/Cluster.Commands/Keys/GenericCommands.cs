@@ -135,7 +135,7 @@ internal static class GenericCommands
         else if (!StrictInteger.TryParse(call[2], out long second) || second != (int)second) call.Fail("ERR invalid second DB index"u8);
         else if (!Exists(call.Keys, first) || !Exists(call.Keys, second)) call.Fail(NoSuchDatabase);
         else if (first != second && !(IsWhole(first) && IsWhole(second)))
-            call.Fail("CROSSSLOT both databases must be whole in the command's shard: see cluster reshard --join"u8);
+            call.Fail("CROSSSLOT both databases must be whole in the command's shard: SELECT one, or see cluster reshard --join"u8);
         else
         {
             if (first != second) keys.SwapDatabases((int)first, (int)second);

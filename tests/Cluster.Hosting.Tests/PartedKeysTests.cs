@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
-/// <summary>Commands that need keys which they do not declare, during a move. With two shards, a and b are in different ones.</summary>
+/// <summary>Commands on several keys during a move. Of two shards, one has a, and the other has b and c.</summary>
 public sealed class PartedKeysTests
 {
     private const string LongLoop = "for i = 1, 3000000 do end";
@@ -14,9 +14,20 @@ public sealed class PartedKeysTests
     [InlineData("2", "MULTI", "MULTI", "SET a 1", "SELECT 1", "DBSIZE", "EXEC")]
     [InlineData("2", "MULTI", "MULTI", "SET a 1", "EVAL \"return(redis.call('EXISTS','b'))\" 0", "EXEC")]
     [InlineData("2", "EVAL", "EVAL \"return #redis.call('KEYS', '*')\" 0")]
+    [InlineData("2", "EVAL", "EVAL \"return redis.call('EXISTS', 'c')\" 1 b")]
+    [InlineData("2", "EVAL", "EVAL \"return redis.call('EXISTS', 'c')\" 0")]
     [InlineData("2", "EVAL", $"EVAL \"{LongLoop} return redis.call('EXISTS', 'a')\" 1 b")]
     public async Task A_command_that_would_fail_afterwards_cancels_the_move(string goal, string name, params string[] commands) =>
         Assert.Matches($"state=cancelled .*client's {name} has used", await RepeatDuringMoveAsync($"{goal} RATE 1b", commands));
+
+    [Fact]
+    public async Task Keys_that_stay_together_by_luck_cancel_a_move_that_spreads_a_whole_database() => Assert.Matches(
+        "state=cancelled .*RPOPLPUSH with keys of different hash slots", await RepeatDuringMoveAsync("2 RATE 1b", "RPOPLPUSH c b"));
+
+    [Fact]
+    public async Task The_reason_names_the_database_of_a_transaction() => Assert.Matches(
+        @"MULTI with keys that would be in different shards \(database 1\)",
+        await RepeatDuringMoveAsync("SEPARATE 1 RATE 1b", "SELECT 1", "MULTI", "SET a 1", "SELECT 2", "SET a 1", "EXEC"));
 
     [Fact]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(

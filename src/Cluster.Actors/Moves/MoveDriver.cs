@@ -28,7 +28,7 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromMilliseconds(200);
 
     public static string Objecting(string what) =>
-        $"{what}, and would get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
+        $"{what}, and could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
     /// <summary>Without a known leader, this node may be the next one. But a closed replica does not learn of another.</summary>
     public static bool MayGoOn(ShardCell firstParent, Guid self) =>

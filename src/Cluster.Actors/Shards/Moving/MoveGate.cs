@@ -107,12 +107,10 @@ internal sealed class MoveGate
     {
         if (MapToReview() is not { } map) return;
         var (batch, index, known) = command;
-        known ??= CommandHome.NameOf(batch, index) is null ? KeyRange.All
-            : CommandHome.Of(batch, index, map, _shard) is >= 0 and var home ? map[home].Keys
-            : default(KeyRange);
+        known ??= CommandHome.NameOf(batch, index) is null ? KeyRange.All : AllowedTo(batch, index, map);
         command = command with { Allowed = known };
         if (!known.Value.Contains(keys))
-            Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which would not be in its shard";
+            Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard";
     }
 
     private string? ObjectionTo(CommandBatch batch, ShardMap map)
@@ -120,12 +118,28 @@ internal sealed class MoveGate
         for (int i = 0; i < batch.Count; i++)
         {
             if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
-            if (CommandHome.Of(batch, i, map, _shard) == CommandHome.Several && CommandHome.NameOf(batch, i) is { } name)
-                return $"a client has sent {name} with keys that would be in different shards (database {batch[i].Database})";
+            string? keys = CommandHome.Of(batch, i, map, _shard) == CommandHome.Several ? "keys that would be in different shards"
+                : LosesWholeDatabase(batch, i, map) && CommandHome.SlotOf(batch, i) == CommandHome.Several ? "keys of different hash slots"
+                : null;
+            if (keys is not null && CommandHome.NameOf(batch, i) is { } name)
+                return $"a client has sent {name} with {keys} (database {CommandHome.DatabaseOf(batch, i)})";
         }
 
         return null;
     }
+
+    private KeyRange AllowedTo(CommandBatch batch, int index, ShardMap map)
+    {
+        if (CommandHome.Of(batch, index, map, _shard) is not (>= 0 and var home)) return default;
+        var keys = map[home].Keys;
+        if (!LosesWholeDatabase(batch, index, map)) return keys;
+        int slot = CommandHome.SlotOf(batch, index);
+        return KeyRange.Of(keys.Whole, slot < 0 ? 0 : keys.Spread, slot, slot);
+    }
+
+    /// <summary>Its client may be one for a single Redis. That the keys of this command stay together would then be only luck.</summary>
+    private bool LosesWholeDatabase(CommandBatch batch, int index, ShardMap map) =>
+        CommandHome.DatabaseOf(batch, index) is var database && map[_shard].Keys.HasWhole(database) && map.OnlyShardOf(database) is null;
 
     private ShardMap? MapToReview() => Phase == MovePhase.Moving && Objection.Length == 0 ? MapAfter() : null;
 

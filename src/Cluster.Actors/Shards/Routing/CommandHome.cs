@@ -18,17 +18,22 @@ internal static class CommandHome
     {
         int home = OfKeys(batch, index, map);
         if (home != None) return home;
-        int database = batch[index].Database;
-        if (batch[index].Kind == CommandKind.Transaction)
-        {
-            var commands = CommandsOf(batch, index);
-            if (commands.Count > 0) database = commands[0].Database;
-            commands.Release();
-        }
-
-        var keys = map[from].Keys;
+        var (database, keys) = (DatabaseOf(batch, index), map[from].Keys);
         if (!keys.Has(database)) database = int.TrailingZeroCount(keys.Whole | keys.Spread);
         return map.ShardOf(database, keys.SlotsOf(database).First);
+    }
+
+    /// <summary>The hash slot of the command's keys, or <see cref="Several"/>. Negative also if it has none.</summary>
+    public static int SlotOf(CommandBatch batch, int index) => OfKeys(batch, index, map: null);
+
+    /// <summary>For a transaction, that of its first command.</summary>
+    public static int DatabaseOf(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind != CommandKind.Transaction) return batch[index].Database;
+        var commands = CommandsOf(batch, index);
+        int database = commands.Count > 0 ? commands[0].Database : batch[index].Database;
+        commands.Release();
+        return database;
     }
 
     /// <summary>The name of a command that fails if its keys are in several shards. Null if its sender copes with that.</summary>
@@ -63,7 +68,8 @@ internal static class CommandHome
     private static bool IsOpening(CommandBatch commands) =>
         commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
 
-    private static int OfKeys(CommandBatch batch, int index, ShardMap map)
+    /// <summary>Without a map, each hash slot is a home of its own.</summary>
+    private static int OfKeys(CommandBatch batch, int index, ShardMap? map)
     {
         int home = None, database = batch[index].Database;
         switch (batch[index].Kind)
@@ -91,9 +97,9 @@ internal static class CommandHome
         }
     }
 
-    private static int OfKey(ShardMap map, int database, ReadOnlySpan<byte> key) =>
-        !SpaceKeys.IsHidden(key) ? map.ShardOf(database, key)
-        : SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map.ShardOf(0, slot)
+    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key) =>
+        !SpaceKeys.IsHidden(key) ? map?.ShardOf(database, key) ?? HashSlot.Of(key)
+        : SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot
         : None;
 
     private static int Join(int home, int other) => home == None || home == other ? other : other == None ? home : Several;

@@ -60,6 +60,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 20115106, HasFeeds = true }).MovesFinished > 0);
 
     [Fact]
+    public void A_rest_holds_that_a_leader_publishes_just_before_its_storage_fails() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22210722, Moves = true }).Rests > 0);
+
+    [Fact]
     public void A_lossy_link_to_a_leader_that_commits_slowly_causes_no_flood_of_forwards() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 17409459, HasFeeds = true }).MessagesLost > 0);
 

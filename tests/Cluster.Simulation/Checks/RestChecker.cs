@@ -16,7 +16,7 @@ internal sealed class RestChecker(SimulatedWorld world, RecordPath committed, Di
     public void Published(SimulatedReplica replica, ShardRest rest)
     {
         world.Coverage.Rests++;
-        world.Coverage.RestsWhileParked += replica.Core!.Parked ? 1 : 0;
+        world.Coverage.RestsWhileParked += replica.Core is { Parked: true } ? 1 : 0;
         if (rest.Last > committed.Last.Lsn)
             world.Fail($"{replica}: rests after record {rest.Last}, which is not committed");
         if (leaders.Any(leader => leader.Key > rest.Term && leader.Value.ElectedAt < _publishedAt.GetValueOrDefault(rest.Term)))

@@ -60,6 +60,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 20115106, HasFeeds = true }).MovesFinished > 0);
 
     [Fact]
+    public void A_driver_whose_replica_was_removed_unnoticed_does_not_keep_breaking_the_copy_of_the_next() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22021633, Moves = true, HasFeeds = true }).MovesFinished > 0);
+
+    [Fact]
     public void A_rest_holds_that_a_leader_publishes_just_before_its_storage_fails() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22210722, Moves = true }).Rests > 0);
 

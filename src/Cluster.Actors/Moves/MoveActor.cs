@@ -47,25 +47,28 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         bool isMoving = layout is { Map.IsMoving: true };
         if (!isMoving) Timers.CancelAll();
         else if (!Timers.IsTimerActive(Name)) Timers.StartPeriodicTimer(Name, Name, ReviewInterval);
-        var (first, self) = (isMoving ? shards.Directory[layout!.Map.Parents[0]] : null, node.Contact.Self.Id);
-        if (_driver is var (move, client) && (move != layout?.Map.Moves || first is null || !MoveDriver.MayGoOn(first, self)))
+        // Without a known leader a running driver goes on: this node may be the next one.
+        var leader = isMoving ? shards.Directory[layout!.Map.Parents[0]].Leadership.Leader : Guid.Empty;
+        if (_driver is var (move, client) && (move != layout?.Map.Moves || (leader is not null && leader != node.Contact.Self.Id)))
         {
             client.Stop();
             _driver = null;
         }
 
-        if (_driver is null && first?.Leadership.Leader == self) Start(layout!);
+        if (_driver is null && leader == node.Contact.Self.Id) Start(layout!);
     }
 
     private void Start(ShardLayout first)
     {
         var client = new MoveClient(shards.Router, node.Time, static next => Task.Run(next));
-        var driver = new MoveDriver(client, first.Map, Newest, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]));
+        var driver = new MoveDriver(client, first.Map, Newest, Leads, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]));
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(
             Self, success: () => new Ended(client, null), failure: failure => new Ended(client, failure.GetBaseException()));
 
         ShardLayout Newest() => node.Topology?.Content.Layout is { } now && now.Map.Moves == first.Map.Moves ? now : first;
+
+        bool Leads() => shards.Directory[first.Map.Parents[0]].Leadership.Leader == node.Contact.Self.Id;
 
         async Task RunAsync()
         {

@@ -21,7 +21,9 @@ internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpa
 /// </summary>
 /// <param name="map">With the move under way.</param>
 /// <param name="layout">The newest one of this move. Thread-safe.</param>
-internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, IShardJournal journal)
+/// <param name="leads">Whether this node leads the first parent. Thread-safe.</param>
+internal sealed class MoveDriver(
+    MoveClient client, ShardMap map, Func<ShardLayout> layout, Func<bool> leads, MoveSettings settings, IShardJournal journal)
 {
     private const int AttemptsMax = 8;
 
@@ -30,19 +32,15 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
     public static string Objecting(string what) =>
         $"{what}, and could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
-    /// <summary>Without a known leader, this node may be the next one. But a closed replica does not learn of another.</summary>
-    public static bool MayGoOn(ShardCell firstParent, Guid self) =>
-        firstParent.Leadership.Leader is { } leader ? leader == self : firstParent.IsRunning;
-
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()
     {
         string reason = "it was cancelled before its driver changed";
         int attempts = 1;
-        var first = await MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
+        var first = await BeginAttemptAsync().ConfigureAwait(false);
         while (first.Mark is { Phase: MovePhase.Moving or MovePhase.Paused } begun && begun.Move == map.Moves)
         {
-            var next = begun with { Phase = MovePhase.Sealed };
+            MoveMark? next = begun with { Phase = MovePhase.Sealed };
             try
             {
                 await new MoveCopy(client, map, layout, settings, begun with { Phase = MovePhase.Moving }).RunAsync().ConfigureAwait(false);
@@ -54,18 +52,17 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
             catch (CopyBrokenException broken)
             {
                 journal.Info("move {Move} begins its copy again: {Cause}", map.Moves, broken.Message);
-                next = new MoveMark(MovePhase.Moving, map.Moves);
+                next = null;
             }
             catch (MoveRefusedException refused)
             {
                 (next, reason) = (begun with { Phase = MovePhase.Open }, refused.Message);
             }
 
-            first = await MarkAsync(map.Parents[0], next).ConfigureAwait(false);
+            if (next is { } decision) first = await MarkAsync(map.Parents[0], decision).ConfigureAwait(false);
             if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
             // The seal was fenced, or the copy broke. Paused parents must not wait for the pause between attempts.
-            if (next.Phase != MovePhase.Moving)
-                first = await MarkAsync(map.Parents[0], new(MovePhase.Moving, map.Moves)).ConfigureAwait(false);
+            first = await BeginAttemptAsync().ConfigureAwait(false);
             if (first.Mark.Phase != MovePhase.Moving) continue;
             await MarkAllAsync(map.Parents, first.Mark).ConfigureAwait(false);
             await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
@@ -77,6 +74,13 @@ internal sealed class MoveDriver(MoveClient client, ShardMap map, Func<ShardLayo
         await OpenChildrenAsync([first, .. parents]).ConfigureAwait(false);
         return null;
     }
+
+    /// <summary>
+    /// A new attempt breaks any other driver's copy. A closed or removed replica may never learn of the next leader, so not knowing of one
+    /// is not enough. If this node leads again later, it gets a new driver.
+    /// </summary>
+    private Task<MoveReply> BeginAttemptAsync() =>
+        leads() ? MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves)) : throw new OperationCanceledException();
 
     /// <summary>No child serves before all are ready, so that a restore never needs half a parent.</summary>
     private async Task OpenChildrenAsync(MoveReply[] parents)

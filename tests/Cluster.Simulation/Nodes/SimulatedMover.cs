@@ -15,14 +15,14 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
     public void Review()
     {
         var layout = Node.Layout!;
-        var first = layout.Map.IsMoving ? directory[layout.Map.Parents[0]] : null;
-        if (_driver is var (move, client) && (move != layout.Map.Moves || first is null || !MoveDriver.MayGoOn(first, Node.Id)))
+        var leader = layout.Map.IsMoving ? directory[layout.Map.Parents[0]].Leadership.Leader : Guid.Empty;
+        if (_driver is var (move, client) && (move != layout.Map.Moves || (leader is not null && leader != Node.Id)))
         {
             world.Loop.After(world.Faults.Sometimes(0.5) ? world.Random.Around(500_000) : 0, client.Stop);
             _driver = null;
         }
 
-        if (_driver is null && first?.Leadership.Leader == Node.Id)
+        if (_driver is null && leader == Node.Id)
             _ = RunAsync(layout);
     }
 
@@ -41,7 +41,8 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
         try
         {
             var driver = new MoveDriver(
-                client, first.Map, () => Node.Layout!.Map.Moves == first.Map.Moves ? Node.Layout : first, world.Moves!.Settings, this);
+                client, first.Map, () => Node.Layout!.Map.Moves == first.Map.Moves ? Node.Layout : first,
+                () => directory[first.Map.Parents[0]].Leadership.Leader == Node.Id, world.Moves!.Settings, this);
             string? cancellation = await driver.RunAsync().ConfigureAwait(false);
             world.Loop.After(world.Random.Around(20_000), new Step(process, () => world.Moves.Ended(first.Map.Moves, cancellation)));
         }

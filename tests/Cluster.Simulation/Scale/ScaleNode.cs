@@ -193,7 +193,9 @@ internal sealed class ScaleNode(ScaleWorld world, int index) : IShardPeers, IDis
 
     private async Task DriveAsync(ShardMap map)
     {
-        var driver = new MoveDriver(Client, map, () => Topology!.Content.Layout!, MoveSettings.Default, ShardOf(map.Parents[0]));
+        var driver = new MoveDriver(
+            Client, map, () => Topology!.Content.Layout!, () => Directory[map.Parents[0]].Leadership.Leader == Id, MoveSettings.Default,
+            ShardOf(map.Parents[0]));
         if (await driver.RunAsync().ConfigureAwait(false) is { } cancellation)
             world.Fail($"move {map.Moves} is cancelled: {cancellation}");
         world.Network.Send(this, world.MetaLeader, new AdminRequest(0, AdminOperation.MoveFinished, Guid.Empty, map.Moves));

@@ -64,6 +64,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22021633, Moves = true, HasFeeds = true }).MovesFinished > 0);
 
     [Fact]
+    public void A_replica_recovers_although_its_records_do_not_fill_the_length_in_a_damaged_batch_header() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 23204312, Moves = true }).BlocksZeroed > 0);
+
+    [Fact]
     public void A_rest_holds_that_a_leader_publishes_just_before_its_storage_fails() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22210722, Moves = true }).Rests > 0);
 

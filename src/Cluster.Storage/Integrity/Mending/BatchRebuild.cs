@@ -109,8 +109,11 @@ internal static class BatchRebuild
         return starts is [0, ..] && HeaderCount(image, records) == starts.Count ? starts : null;
     }
 
-    public static int HeaderCount(ExtentImage image, ReadOnlyMemory<byte>[] records) =>
-        (image.Bytes.Length - records.Sum(static record => record.Length)) / BatchHeader.Bytes;
+    /// <summary>Null unless records and headers fill the extent exactly. Its length may come from a damaged header.</summary>
+    public static int? HeaderCount(ExtentImage image, ReadOnlyMemory<byte>[] records) =>
+        Math.DivRem(image.Bytes.Length - records.Sum(static record => record.Length), BatchHeader.Bytes) is ( > 0 and var count, 0)
+            ? count
+            : null;
 
     /// <summary>A new header claims no commit and no sync, which is always true.</summary>
     public static byte[] Assemble(ExtentImage image, ulong segmentId, ReadOnlyMemory<byte>[] records, List<int> starts)

@@ -105,9 +105,9 @@ internal abstract class FileRepair
 
     private byte[]? RebuildBatches(CheckedFile segment, ExtentImage image, IEnumerable<Copy> copies)
     {
-        if (BatchRebuild.ChooseRecords(image, copies) is not { } records)
+        if (BatchRebuild.ChooseRecords(image, copies) is not { } records || BatchRebuild.HeaderCount(image, records) is not { } headers)
             return null;
-        var (starts, headers) = (image.Extent.BatchStarts, BatchRebuild.HeaderCount(image, records));
+        var starts = image.Extent.BatchStarts;
         if (starts is null && (headers == 1 || headers == records.Length ? [] : FixedPuts(segment, image.Extent)) is { } puts)
             starts = BatchRebuild.PlaceHeaders(image, records, puts);
         return starts?.Count == headers ? BatchRebuild.Assemble(image, segment.SegmentId, records, starts) : null;

@@ -79,8 +79,10 @@ internal sealed class MoveDriver(
     /// A new attempt breaks any other driver's copy. A closed or removed replica may never learn of the next leader, so not knowing of one
     /// is not enough. If this node leads again later, it gets a new driver.
     /// </summary>
-    private Task<MoveReply> BeginAttemptAsync() =>
-        leads() ? MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves)) : throw new OperationCanceledException();
+    private Task<MoveReply> BeginAttemptAsync() => MarkAsync(map.Parents[0], new MoveMark(MovePhase.Moving, map.Moves), beforeTry: () =>
+    {
+        if (!leads()) throw new OperationCanceledException();
+    });
 
     /// <summary>No child serves before all are ready, so that a restore never needs half a parent.</summary>
     private async Task OpenChildrenAsync(MoveReply[] parents)
@@ -106,13 +108,13 @@ internal sealed class MoveDriver(
         Task.WhenAll(shards.Select(shard => MarkAsync(shard, mark)));
 
     /// <summary>Waits out a full disk too: there is no other way to end the move.</summary>
-    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, byte[]? body = null)
+    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, byte[]? body = null, Action? beforeTry = null)
     {
         for (bool isLogged = false; ; isLogged = true)
         {
             try
             {
-                return await client.AskAsync(shard, new MoveRequest(MoveStep.Mark, mark, Body: body)).ConfigureAwait(false);
+                return await client.AskAsync(shard, new MoveRequest(MoveStep.Mark, mark, Body: body), beforeTry).ConfigureAwait(false);
             }
             catch (MoveRefusedException refused)
             {

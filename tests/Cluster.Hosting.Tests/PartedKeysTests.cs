@@ -17,12 +17,19 @@ public sealed class PartedKeysTests
     [InlineData("2", "EVAL", "EVAL \"return redis.call('EXISTS', 'c')\" 1 b")]
     [InlineData("2", "EVAL", "EVAL \"return redis.call('EXISTS', 'c')\" 0")]
     [InlineData("2", "EVAL", $"EVAL \"{LongLoop} return redis.call('EXISTS', 'a')\" 1 b")]
+    [InlineData("2", "MOVE", "SET c 1", "MOVE c 1")]
+    [InlineData("2", "COPY", "COPY b b DB 1 REPLACE")]
+    [InlineData("2", "EVAL", "EVAL \"redis.call('SELECT', 1) return redis.call('EXISTS', 'b')\" 1 b")]
+    [InlineData("2", "EVAL", "SELECT 1", "EVAL \"redis.call('SELECT', 0) return redis.call('EXISTS', 'c')\" 0")]
     public async Task A_command_that_would_fail_afterwards_cancels_the_move(string goal, string name, params string[] commands) =>
         Assert.Matches($"state=cancelled .*client's {name} has used", await RepeatDuringMoveAsync($"{goal} RATE 1b", commands));
 
-    [Fact]
-    public async Task Keys_that_stay_together_by_luck_cancel_a_move_that_spreads_a_whole_database() => Assert.Matches(
-        "state=cancelled .*RPOPLPUSH with keys of different hash slots", await RepeatDuringMoveAsync("2 RATE 1b", "RPOPLPUSH c b"));
+    [Theory]
+    [InlineData("RPOPLPUSH with keys of different hash slots", "RPOPLPUSH c b")]
+    [InlineData("MULTI with keys of different databases", "MULTI", "SET c 1", "SELECT 1", "INCR c", "EXEC")]
+    [InlineData("MULTI with keys of different hash slots", "SELECT 1", "MULTI", "INCR n", "SELECT 0", "RPOPLPUSH c b", "EXEC")]
+    public async Task Keys_that_stay_together_by_luck_cancel_a_move_that_spreads_a_whole_database(string cause, params string[] commands) =>
+        Assert.Matches($"state=cancelled .*{cause}", await RepeatDuringMoveAsync("2 RATE 1b", commands));
 
     [Fact]
     public async Task The_reason_names_the_database_of_a_transaction() => Assert.Matches(

@@ -4,8 +4,21 @@ using Cluster.Storage.Sessions;
 
 namespace Cluster.Actors.Shards;
 
-/// <param name="Allowed">The keys that it can use after the move, once they are known. Finding them hashes all that it declares.</param>
-internal readonly record struct ReviewedCommand(CommandBatch Batch, int Index, KeyRange? Allowed = null);
+/// <param name="Use">Null until it is needed, because finding it hashes all keys that the command declares.</param>
+internal readonly record struct ReviewedCommand(CommandBatch Batch, int Index, KeyUse? Use = null);
+
+/// <summary>The keys that a command has declared or used so far.</summary>
+/// <param name="Shard">The keys of the shard that gets it after the move. Null if it copes with losing any.</param>
+/// <param name="Slot">Their hash slot. Negative if they have several, or if it declares none.</param>
+/// <param name="Databases">A bit for each of their databases.</param>
+internal readonly record struct KeyUse(KeyRange? Shard, int Slot = 0, int Databases = 0)
+{
+    public KeyUse With(KeyRange keys) => this with
+    {
+        Slot = keys.Whole == 0 && keys.First == Slot ? Slot : CommandHome.Several,
+        Databases = Databases | keys.Whole | keys.Spread,
+    };
+}
 
 /// <summary>
 /// What a shard's phase allows its clients (docs/design/moves.md). Owned by the shard's actor.
@@ -107,19 +120,21 @@ internal sealed class MoveGate
     {
         if (MapToReview() is not { } map) return;
         var (batch, index, known) = command;
-        known ??= CommandHome.NameOf(batch, index) is null ? KeyRange.All : AllowedTo(batch, index, map);
-        command = command with { Allowed = known };
-        if (!known.Value.Contains(keys))
+        var use = (known ?? UseOf(batch, index, map)).With(keys);
+        command = command with { Use = use };
+        if (use.Shard is { } shard && (!shard.Contains(keys) || NeedsLuck(use.Slot, use.Databases, map)))
             Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard";
     }
 
     private string? ObjectionTo(CommandBatch batch, ShardMap map)
     {
+        bool spreadsWhole = (SpreadIn(map) & map[_shard].Keys.Whole) != 0;
         for (int i = 0; i < batch.Count; i++)
         {
             if (batch[i].Kind is not (CommandKind.Call or CommandKind.SetMany or CommandKind.Transaction)) continue;
             string? keys = CommandHome.Of(batch, i, map, _shard) == CommandHome.Several ? "keys that would be in different shards"
-                : LosesWholeDatabase(batch, i, map) && CommandHome.SlotOf(batch, i) == CommandHome.Several ? "keys of different hash slots"
+                : spreadsWhole && CommandHome.SlotOf(batch, i, out int databases) is var slot && NeedsLuck(slot, databases, map)
+                    ? (slot < 0 ? "keys of different hash slots" : "keys of different databases")
                 : null;
             if (keys is not null && CommandHome.NameOf(batch, i) is { } name)
                 return $"a client has sent {name} with {keys} (database {CommandHome.DatabaseOf(batch, i)})";
@@ -128,18 +143,31 @@ internal sealed class MoveGate
         return null;
     }
 
-    private KeyRange AllowedTo(CommandBatch batch, int index, ShardMap map)
+    /// <summary>What the command declares. One that copes with CROSSSLOT may use any keys.</summary>
+    private KeyUse UseOf(CommandBatch batch, int index, ShardMap map)
     {
-        if (CommandHome.Of(batch, index, map, _shard) is not (>= 0 and var home)) return default;
-        var keys = map[home].Keys;
-        if (!LosesWholeDatabase(batch, index, map)) return keys;
-        int slot = CommandHome.SlotOf(batch, index);
-        return KeyRange.Of(keys.Whole, slot < 0 ? 0 : keys.Spread, slot, slot);
+        if (CommandHome.NameOf(batch, index) is null) return new KeyUse(Shard: null);
+        var shard = CommandHome.Of(batch, index, map, _shard) is >= 0 and var home ? map[home].Keys : default;
+        return new KeyUse(shard, CommandHome.SlotOf(batch, index, out int databases), databases);
     }
 
-    /// <summary>Its client may be one for a single Redis. That the keys of this command stay together would then be only luck.</summary>
-    private bool LosesWholeDatabase(CommandBatch batch, int index, ShardMap map) =>
-        CommandHome.DatabaseOf(batch, index) is var database && map[_shard].Keys.HasWhole(database) && map.OnlyShardOf(database) is null;
+    /// <summary>
+    /// The client of a database that is whole now may be one for a single Redis. If the move spreads that database, only luck keeps its key
+    /// together with another hash slot, or with a database that stays whole.
+    /// </summary>
+    private bool NeedsLuck(int slot, int databases, ShardMap map)
+    {
+        int spread = SpreadIn(map);
+        return (databases & spread & map[_shard].Keys.Whole) != 0 && (slot < 0 || (databases & ~spread) != 0);
+    }
+
+    private static int SpreadIn(ShardMap map)
+    {
+        int spread = 0;
+        for (int database = 0; database < Databases.Count; database++)
+            if (map.OnlyShardOf(database) is null) spread |= 1 << database;
+        return spread;
+    }
 
     private ShardMap? MapToReview() => Phase == MovePhase.Moving && Objection.Length == 0 ? MapAfter() : null;
 

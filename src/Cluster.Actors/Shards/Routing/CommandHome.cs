@@ -16,7 +16,7 @@ internal static class CommandHome
     /// <summary>A command without keys goes where the first keys of its old shard have gone.</summary>
     public static int Of(CommandBatch batch, int index, ShardMap map, int from)
     {
-        int home = OfKeys(batch, index, map);
+        int databases = 0, home = OfKeys(batch, index, map, ref databases);
         if (home != None) return home;
         var (database, keys) = (DatabaseOf(batch, index), map[from].Keys);
         if (!keys.Has(database)) database = int.TrailingZeroCount(keys.Whole | keys.Spread);
@@ -24,7 +24,12 @@ internal static class CommandHome
     }
 
     /// <summary>The hash slot of the command's keys, or <see cref="Several"/>. Negative also if it has none.</summary>
-    public static int SlotOf(CommandBatch batch, int index) => OfKeys(batch, index, map: null);
+    /// <param name="databases">A bit for each database of those keys.</param>
+    public static int SlotOf(CommandBatch batch, int index, out int databases)
+    {
+        databases = 0;
+        return OfKeys(batch, index, map: null, ref databases);
+    }
 
     /// <summary>For a transaction, that of its first command.</summary>
     public static int DatabaseOf(CommandBatch batch, int index)
@@ -69,38 +74,42 @@ internal static class CommandHome
         commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
 
     /// <summary>Without a map, each hash slot is a home of its own.</summary>
-    private static int OfKeys(CommandBatch batch, int index, ShardMap? map)
+    private static int OfKeys(CommandBatch batch, int index, ShardMap? map, ref int databases)
     {
         int home = None, database = batch[index].Database;
         switch (batch[index].Kind)
         {
             case CommandKind.SetMany:
-                for (var pairs = batch.Pairs(index); pairs.Next();) home = Join(home, OfKey(map, database, pairs.Key));
+                for (var pairs = batch.Pairs(index); pairs.Next();) home = Join(home, OfKey(map, database, pairs.Key, ref databases));
                 return home;
             case CommandKind.Call:
                 var arguments = batch.CallArguments(index);
                 if (DataCommands.Find(arguments[0]) is not { } command) return None;
-                foreach (int key in command.Keys.Find(arguments, t_keys ??= [])) home = Join(home, OfKey(map, database, arguments[key]));
+                foreach (int key in command.Keys.Find(arguments, t_keys ??= []))
+                    home = Join(home, OfKey(map, database, arguments[key], ref databases));
                 return home;
             case CommandKind.Transaction:
                 for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
-                    home = Join(home, OfKey(map, reader.Database, reader.Key));
+                    home = Join(home, OfKey(map, reader.Database, reader.Key, ref databases));
                 var commands = CommandsOf(batch, index);
                 for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++)
-                    home = Join(home, OfKeys(commands, i, map));
+                    home = Join(home, OfKeys(commands, i, map, ref databases));
                 commands.Release();
                 return home;
             default:
                 return batch[index].Kind is CommandKind.Count or CommandKind.FlushAll or CommandKind.Scan
                     ? None
-                    : OfKey(map, database, batch.Key(index));
+                    : OfKey(map, database, batch.Key(index), ref databases);
         }
     }
 
-    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key) =>
-        !SpaceKeys.IsHidden(key) ? map?.ShardOf(database, key) ?? HashSlot.Of(key)
-        : SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot
-        : None;
+    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key, ref int databases)
+    {
+        if (SpaceKeys.IsHidden(key))
+            return SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
+        databases |= 1 << database;
+        return map?.ShardOf(database, key) ?? HashSlot.Of(key);
+    }
 
     private static int Join(int home, int other) => home == None || home == other ? other : other == None ? home : Several;
 }

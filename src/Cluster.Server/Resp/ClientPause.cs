@@ -38,8 +38,9 @@ internal sealed class ClientPause(RespServices services)
     }
 
     /// <summary>Called at each tick of the <see cref="ClientGuard"/>.</summary>
-    public void EndIfDue(ClientRegistry clients)
+    public void Tick(ClientRegistry clients)
     {
+        _functions.RetryIfFailed();
         lock (_lock)
             if (_isActive && Environment.TickCount64 >= _until) End(clients);
     }

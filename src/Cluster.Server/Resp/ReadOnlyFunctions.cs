@@ -12,6 +12,7 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
 {
     private volatile HashSet<string>? _names;
     private int _isAsking;
+    private volatile bool _hasFailed;
 
     public bool Contains(ReadOnlySpan<byte> name)
     {
@@ -20,13 +21,21 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
         return false;
     }
 
-    /// <summary>After an error, the next FCALL asks again.</summary>
+    /// <summary>After an error, the held calls ask again. A timer calls this, so that a failing shard is not asked in a loop.</summary>
+    public void RetryIfFailed()
+    {
+        if (!_hasFailed) return;
+        _hasFailed = false;
+        Volatile.Write(ref _isAsking, 0);
+        services.Clients.WakeReaders();
+    }
+
     void IBatchOwner.Completed(CommandBatch batch)
     {
         var names = batch.ReplyTo(0).Kind == ReplyKind.Resp ? NamesIn(batch.ReplyBytes(0)) : null;
         batch.Release();
         _names = names;
-        if (names is null) Volatile.Write(ref _isAsking, 0);
+        if (names is null) _hasFailed = true;
         else NodePools.PostForClients(services.Clients.WakeReaders);
     }
 
@@ -40,7 +49,7 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
         batch.AddCall(list.Arguments, writes: false, protocol: 2);
         if (router.QueueOf(router.Map.First).Submit(batch)) return;
         batch.Release();
-        Volatile.Write(ref _isAsking, 0);
+        _hasFailed = true;
     }
 
     private static HashSet<string>? NamesIn(ReadOnlySpan<byte> reply) => Read(ref reply) is not object?[] libraries ? null : libraries

@@ -28,4 +28,21 @@ public sealed class PausedScriptTests : NodeClients
         await RunAsync(Main, "CLIENT UNPAUSE");
         Assert.Equal([":3", ":4"], [await held[0].ReplyAsync(), await held[1].ReplyAsync()]);
     }
+
+    [Fact]
+    public async Task A_held_function_asks_for_its_flags_again_after_an_error()
+    {
+        var shards = new FakeShards(1) { ErrorOf = static _ => "TRYAGAIN no leader"u8.ToArray() };
+        await using var client = new RespClient(shards);
+        shards.Hold(0);
+        client.Services.Pause.Begin(600_000, onlyWrites: true);
+        await client.SendAsync("FCALL reads 0\r\n");
+        Assert.True(await shards.ArrivedAsync());
+        shards.AnswerOldest(0);
+        client.Services.Pause.Tick(client.Services.Clients);
+        Assert.True(await shards.ArrivedAsync());
+        Assert.Equal("FUNCTION", shards.Held(0).CallArguments(0).Text(0));
+        client.Services.Pause.End(client.Services.Clients);
+        shards.LetGo(0);
+    }
 }

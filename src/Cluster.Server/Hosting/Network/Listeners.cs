@@ -134,7 +134,7 @@ internal sealed class Listeners : IAsyncDisposable
         resp.Guard.Tick();
         sentinel?.Guard.Tick();
         sentinel?.Sentinel!.AnnounceChange();
-        resp.Pause.EndIfDue(resp.Clients);
+        resp.Pause.Tick(resp.Clients);
     }
 
     private static ConnectionGate LimitClients(ClusterSettings settings, RespServices resp)

@@ -29,6 +29,9 @@ public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLs
 
     /// <summary>Of its live data.</summary>
     internal long Bytes { get; init; }
+
+    /// <summary>It is retired, and should have been dropped by now.</summary>
+    internal bool IsOverdue { get; init; }
 }
 
 /// <summary>The cluster at one moment, immutable. <c>Shards</c> has the data shards that run, in ascending order.</summary>

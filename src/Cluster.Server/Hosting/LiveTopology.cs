@@ -64,6 +64,7 @@ internal sealed class LiveTopology : ITopologyView
             {
                 Life = routed[shard].Life,
                 Bytes = cell.Size.Bytes,
+                IsOverdue = RetiredShards.IsOverdue(topology.Content.Layout, shard, node.Membership.KeepRetired, node.Clocks.Hybrid.Now),
             });
         }
 

@@ -50,6 +50,17 @@ public sealed class MovedShardsTests
         else Assert.StartsWith(expected, Assert.Single(advice));
     }
 
+    [Fact]
+    public void Advice_names_a_retired_shard_only_once_it_is_overdue()
+    {
+        var view = ViewOf(Moving(ShardMap.Initial(1), MoveGoal.Count, 2).Finished, nodes: 1);
+        Assert.Empty(ReshardAdvice.Of(view, static _ => 0));
+        view = view with { Shards = view.Shards.SetItem(0, view.Shards[0] with { IsOverdue = true }) };
+        Assert.StartsWith(
+            "1 retired shard still takes disk and memory: `cluster slot list` shows the slots that have not read shard 0 to its end",
+            Assert.Single(ReshardAdvice.Of(view, static _ => 0)));
+    }
+
     [Theory]
     [InlineData("50MiB", 50L << 20)]
     [InlineData(" 50 mb/s ", 50_000_000L)]

@@ -9,6 +9,9 @@ internal sealed class MoveCost
 {
     public const string DoesNotFit = "the move does not fit";
 
+    /// <summary>About what a replica takes before it has any keys.</summary>
+    private const long ReplicaBytes = 256 << 10;
+
     private readonly TopologyContent _planned;
     private readonly Func<int, (ShardSize Size, int Databases)> _contentOf;
     private readonly NodeCost[] _nodes;
@@ -28,7 +31,8 @@ internal sealed class MoveCost
             orderby node.Name
             select new NodeCost(
                 node.Name, Need(children, static size => size.Bytes), report?.DiskRoom ?? long.MaxValue,
-                Need(children, static size => size.KeyBytes), report is null ? long.MaxValue : MemoryRoom(report)),
+                Need(children, static size => size.KeyBytes) + (children.Length * ReplicaBytes),
+                report is null ? long.MaxValue : MemoryRoom(report)),
         ];
     }
 
@@ -39,7 +43,7 @@ internal sealed class MoveCost
         Array.Find(_nodes, static node => node.Disk > Math.Max(0, node.DiskRoom)) is { } full
             ? Lacks(full.Name, "disk space", full.Disk, full.DiskRoom)
         : Array.Find(_nodes, static node => node.Memory > Math.Max(0, node.MemoryRoom)) is { } tight
-            ? Lacks(tight.Name, "memory for keys", tight.Memory, tight.MemoryRoom)
+            ? Lacks(tight.Name, "memory for keys and shards", tight.Memory, tight.MemoryRoom)
         : "";
 
     public static string SizeText(long bytes) => bytes switch

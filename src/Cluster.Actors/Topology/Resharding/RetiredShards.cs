@@ -12,6 +12,12 @@ internal sealed class RetiredShards(TimeSpan keep)
     /// <summary>The topology has only the end of the last move, and that by a clock which may have been wrong.</summary>
     private readonly Dictionary<int, long> _seenSince = [];
 
+    /// <summary>Consumers get a minute more, so that a short time to keep shards does not report each move.</summary>
+    /// <param name="time">Cluster time, µs.</param>
+    public static bool IsOverdue(ShardLayout? layout, int shard, TimeSpan keep, long time) =>
+        layout is not null && layout.Map.Is(shard, ShardLife.Retired)
+        && time - layout.EndedAt >= (keep + TimeSpan.FromMinutes(1)).TotalMicroseconds;
+
     /// <param name="now">Monotonic µs.</param>
     /// <param name="time">Cluster time, µs.</param>
     public List<int> Unneeded(ShardLayout layout, ShardDirectory directory, long now, long time)

@@ -6,7 +6,7 @@ namespace Cluster.Node.Http;
 /// <summary>The /api/status document. Fields may be added but never changed.</summary>
 /// <param name="Shards">Those that serve.</param>
 /// <param name="Move">The one under way.</param>
-/// <param name="Advice">Moves that would help, with their commands.</param>
+/// <param name="Advice">What would help, with its commands.</param>
 internal sealed record ClusterStatus(
     ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms, MoveProgress? Move = null, string[]? Advice = null)
 {

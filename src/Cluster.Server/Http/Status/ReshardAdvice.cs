@@ -2,7 +2,7 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Http;
 
-/// <summary>Moves that would help (docs/operations/resharding.md#advice). Each line is a finding, a colon, and the remedy.</summary>
+/// <summary>What would help the shards (docs/operations/resharding.md#advice). A line is a finding, a colon, and the remedy.</summary>
 internal static class ReshardAdvice
 {
     /// <summary>A shard stands out from this many times the mean of the others on. Splitting one of equal shards gives at most 2.</summary>
@@ -31,6 +31,10 @@ internal static class ReshardAdvice
             advice.Add($"shard {large.Shard} is much larger than the others: {first}{Remedy(large.Shard, topology.KeysOf(large))}");
         if (Outlier(shards, shard => operations(shard.Shard), OperationsMin) is { } hot)
             advice.Add($"shard {hot.Shard} is much busier than the others: {first}{Remedy(hot.Shard, topology.KeysOf(hot))}");
+        if (topology.Shards.Where(static shard => shard.IsOverdue).ToArray() is [_, ..] overdue)
+            advice.Add($"{overdue.Length} retired {(overdue.Length == 1 ? "shard still takes" : "shards still take")} disk and memory: "
+                + $"`cluster slot list` shows the slots that have not read shard {overdue[0].Shard} to its end. "
+                + "Start their consumers, or drop them");
         return [.. advice];
     }
 

@@ -151,11 +151,18 @@ public sealed class MoveRulesTests
         }
     }
 
+    [Theory, InlineData(0, 69, false), InlineData(0, 70, true), InlineData(1, 70, false)]
+    public void A_retired_shard_is_overdue_a_minute_after_its_time(int shard, long seconds, bool isOverdue)
+    {
+        Assert.Empty(Begin(1, new(MoveGoal.Split, 0)) + Order(AdminOperation.MoveFinished, 1));
+        Assert.Equal(isOverdue, RetiredShards.IsOverdue(_content.Layout, shard, TimeSpan.FromSeconds(10), Time + (seconds * 1_000_000)));
+    }
+
     [Theory]
-    [InlineData(0, 600, 6, "")]
-    [InlineData(0, 599, 6, "600 MiB of disk space")]
-    [InlineData(0, 600, 5, "of memory for keys")]
-    [InlineData(2, 600, 6, "1200 MiB of disk space")]
+    [InlineData(0, 600, 7, "")]
+    [InlineData(0, 599, 7, "600 MiB of disk space")]
+    [InlineData(0, 600, 6, "6400 KiB of memory for keys")]
+    [InlineData(2, 600, 7, "1200 MiB of disk space")]
     public void A_move_fits_if_each_node_has_room_for_its_part(int databases, long diskMebibytes, long memoryMebibytes, string refusal)
     {
         _content = ClusterOf(nodes: 2, shards: 1) with { Replicas = 1 };
@@ -165,6 +172,15 @@ public sealed class MoveRulesTests
         Assert.Equal(refusal.Length == 0, cost.Refusal.Length == 0);
         Assert.Contains(refusal, cost.Refusal);
         Assert.Contains("creates shard 2: slots 8192-16383 of database 0; up to 600 MiB on n1", cost.ToString());
+    }
+
+    [Theory, InlineData(200, true), InlineData(400, false)]
+    public void Empty_shards_need_memory_too(int shards, bool fits)
+    {
+        _content = ClusterOf(nodes: 1, shards: 1) with { Replicas = 1 };
+        Assert.Empty(Begin(1, new(MoveGoal.Count, shards)));
+        var cost = new MoveCost(_content, static _ => default, static _ => new MemoryReport(72 << 20, 72 << 20, 0, 0));
+        Assert.Equal(fits, cost.Refusal.Length == 0);
     }
 
     [Fact]

@@ -140,6 +140,22 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    public async Task A_replica_without_a_leader_answers_a_readonly_command_whose_keys_a_move_would_part()
+    {
+        using var client = _cluster.All[1].Connect();
+        Assert.True((await client.AnswerAsync("SET", "large", new string('x', 1000))).IsOk);
+        await Moves.BeginAsync(_cluster, "4 RATE 1b FORCE");
+        await Poll.UntilAsync("the copy has begun", () => _cluster.All.Any(node => node.Log.Find(0, "move 1: filling").Length > 0));
+        Assert.True((await client.AnswerAsync("SET", "later", "1")).IsOk);
+        await client.AnswerAsync("READONLY");
+        await Poll.UntilAsync("the replica knows of the copy", async () =>
+            (await client.AnswerAsync("GET", "later")).Text == "1" ? null : "no");
+        await Task.WhenAll(_cluster.All[0].KillAsync(), _cluster.All[2].KillAsync());
+        await Poll.UntilAsync("the replica answers", async () =>
+            await client.CallAsync("SINTER", "a", "b") is { Kind: ReplyKind.Error } error ? error.Text : null);
+    }
+
+    [Fact]
     public async Task A_blocked_command_cancels_the_move_that_would_part_its_keys_and_a_dropped_shard_answers_its_waiters()
     {
         using RespClient popper = _cluster.All[1].Connect(), writer = _cluster.All[0].Connect();

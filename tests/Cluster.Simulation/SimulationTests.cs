@@ -68,6 +68,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 23204312, Moves = true }).BlocksZeroed > 0);
 
     [Fact]
+    public void A_failed_sync_of_a_repair_leaves_no_hole_in_what_the_writer_has_not_synced_yet() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 25227994, Moves = true }).SyncFailures > 0);
+
+    [Fact]
     public void A_rest_holds_that_a_leader_publishes_just_before_its_storage_fails() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22210722, Moves = true }).Rests > 0);
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using Cluster.Actors.Wire;
 using Cluster.Storage.Files;
 
@@ -26,7 +27,9 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
 
     private readonly Lock _gate = new();
     private volatile bool _isRetired;
+    private volatile bool _wasMended;
     private bool _isTruncating;
+    private StorageFailedException? _syncFailure;
 
     public uint Number => number;
 
@@ -106,6 +109,7 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
             var extent = range.Extent;
             if (_isRetired || _isTruncating || extent.Damage != range)
                 return;
+            _wasMended = true;
             // A descriptor of its own: a sync on the writer's could take an error that the writer must see.
             using (var target = files.Open(Path, FileOpening.Write))
             {
@@ -127,6 +131,21 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
             }
 
             TryReadExtent(extent, 0, []);
+        }
+    }
+
+    /// <summary>
+    /// For the writer, after its own sync. A repair's failed sync may have lost the writer's pages too, and not every system reports that
+    /// on each descriptor. Waits for a repair in progress.
+    /// </summary>
+    public void ThrowIfSyncFailed()
+    {
+        if (!_wasMended)
+            return;
+        lock (_gate)
+        {
+            if (_syncFailure is { } failure)
+                ExceptionDispatchInfo.Throw(failure);
         }
     }
 
@@ -152,14 +171,15 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
     }
 
     /// <summary>After a failed sync the repair may be only in the page cache, and hide the damage from the next process.</summary>
-    private static void SyncOrUndo(IDataFile target, List<(long Offset, byte[] Bytes)> replaced)
+    private void SyncOrUndo(IDataFile target, List<(long Offset, byte[] Bytes)> replaced)
     {
         try
         {
             target.Sync();
         }
-        catch (StorageFailedException)
+        catch (StorageFailedException failure)
         {
+            _syncFailure = failure;
             foreach (var (offset, bytes) in replaced)
                 target.Write(offset, bytes);
             throw;

@@ -64,6 +64,7 @@ internal sealed unsafe class SegmentWriter(ShardLogOptions options, Segment? act
         try
         {
             _active.File!.Sync();
+            _active.Checked.ThrowIfSyncFailed();
             (_dirty, _owedBytes) = (false, 0);
         }
         catch

@@ -2,8 +2,10 @@ using Akka.Actor;
 using Cluster.Actors;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Node.Hosting;
+using Cluster.Storage.Time;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -21,8 +23,9 @@ public sealed class LiveTopologyTests
             Guid.NewGuid(), 1, 3, _ids.Select((id, i) => new NodeEntry(id, $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")));
         _node = new NodeContext
         {
-            Contact = null!, BootstrapStore = null!, Clocks = null!, Host = null!, OpenShards = null!, Time = TimeProvider.System,
-                Membership = new MembershipSettings(), Shards = new OneShard(),
+            Contact = null!, BootstrapStore = null!, Host = null!, OpenShards = null!, Time = TimeProvider.System,
+            Clocks = new NodeClocks(new HybridClock(TimeProvider.System), process: 1),
+            Membership = new MembershipSettings(), Shards = new OneShard(),
         };
         _node.Members.SetCount(1);
         _live.Attach(_node);

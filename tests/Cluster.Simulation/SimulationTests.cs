@@ -72,6 +72,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 25227994, Moves = true }).SyncFailures > 0);
 
     [Fact]
+    public void A_shard_recovers_from_a_crash_between_the_write_and_the_sync_of_a_repair() =>
+        Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 25817240, Moves = true }).BlocksZeroed > 0);
+
+    [Fact]
     public void A_rest_holds_that_a_leader_publishes_just_before_its_storage_fails() =>
         Assert.True(SimulatedWorld.Run(new SimulationOptions { Seed = 22210722, Moves = true }).Rests > 0);
 

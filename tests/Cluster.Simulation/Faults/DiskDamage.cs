@@ -27,6 +27,12 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
 
     private sealed record Hit(ShardGroup Shard, SimulatedNode Node, Lsn First, Lsn Last);
 
+    /// <summary>Draws the power loss that keeps nothing unsynced. Any other could keep a repair by luck.</summary>
+    private sealed class KeepsNothing : Random
+    {
+        public override int Next(int maxValue) => 0;
+    }
+
     public bool HasStruck { get; private set; }
 
     /// <summary>Whether a folder that was hit fails the check of `cluster verify`, or would after a power loss.</summary>
@@ -37,7 +43,7 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         // The shared WAL would hide damage that a running replica still meets. A repair whose sync has failed is only in the page cache.
         var cached = node.Disk.Files.Fork();
         cached.DeleteFolder($"{SimulatedDisk.Folder}/{SharedWal.FolderName}");
-        if (node.HasFolder(shard) && (Fails(cached) || Fails(Disk().AfterPowerLoss(new Random(0)))))
+        if (node.HasFolder(shard) && (Fails(cached) || Fails(Disk().AfterPowerLoss(new KeepsNothing()))))
             return true;
         _hits.RemoveAll(IsThere);
         return false;

@@ -44,6 +44,8 @@ internal sealed class ShardMap
         Children = Where(static shard => shard.Life == ShardLife.Planned);
         Parents = Where(static shard => shard is { Life: ShardLife.Serving, LeftIn: > 0 });
         Moves = shards.Select(static shard => shard.BornIn).DefaultIfEmpty().Max();
+        FinishedMoves = shards.Where(static shard => shard.Life != ShardLife.Serving && shard.LeftIn > shard.BornIn)
+            .DistinctBy(static shard => shard.LeftIn).Count();
         Array.Fill(_wholeIn, -1);
         foreach (int shard in Serving)
         {
@@ -72,6 +74,9 @@ internal sealed class ShardMap
 
     /// <summary>The number of the newest move, whatever became of it. 0 before the first.</summary>
     public int Moves { get; }
+
+    /// <summary>How many moves have retired their parents.</summary>
+    public int FinishedMoves { get; }
 
     /// <summary>The serving shard with hash slot 0 of database 0. After a move, others may have lower numbers.</summary>
     public int First => ShardOf(0, slot: 0);

@@ -50,15 +50,15 @@ public sealed class MovedShardsTests
         else Assert.StartsWith(expected, Assert.Single(advice));
     }
 
-    [Fact]
-    public void Advice_names_a_retired_shard_only_once_it_is_overdue()
+    [Theory]
+    [InlineData(true, "`cluster slot list` shows the slots that have not read shard 0 to its end")]
+    [InlineData(false, "shard 0 has no leader")]
+    public void Advice_names_a_retired_shard_and_the_cause_only_once_it_is_overdue(bool isLed, string cause)
     {
         var view = ViewOf(Moving(ShardMap.Initial(1), MoveGoal.Count, 2).Finished, nodes: 1);
         Assert.Empty(ReshardAdvice.Of(view, static _ => 0));
-        view = view with { Shards = view.Shards.SetItem(0, view.Shards[0] with { IsOverdue = true }) };
-        Assert.StartsWith(
-            "1 retired shard still takes disk and memory: `cluster slot list` shows the slots that have not read shard 0 to its end",
-            Assert.Single(ReshardAdvice.Of(view, static _ => 0)));
+        view = view with { Shards = view.Shards.SetItem(0, view.Shards[0] with { IsOverdue = true, Leader = isLed ? Ids[0] : null }) };
+        Assert.StartsWith($"1 retired shard still takes disk and memory: {cause}", Assert.Single(ReshardAdvice.Of(view, static _ => 0)));
     }
 
     [Theory]

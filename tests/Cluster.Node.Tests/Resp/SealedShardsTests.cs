@@ -93,17 +93,22 @@ public sealed class SealedShardsTests : IAsyncLifetime
         Assert.Equal("+OK", await _client.ReplyAsync());
     }
 
-    [Fact]
-    public async Task A_scan_that_goes_on_at_a_node_which_has_not_heard_of_the_seal_still_visits_the_children()
+    [Theory, InlineData(0, 0), InlineData(1, 0), InlineData(1, 15), InlineData(1, 30), InlineData(30, 1)]
+    public async Task A_scan_that_goes_on_at_a_node_which_has_not_heard_of_the_seal_still_visits_the_children(int finished, int cancelled)
     {
         var moving = ShardMap.Initial(3);
-        moving = moving.WithMoveTo(RangePlanner.Plan(moving, 1, new(MoveGoal.Split, 0)).Ranges);
+        for (int i = 0; i < finished; i++) moving = Split(moving).Finished;
+        for (int i = 0; i < cancelled; i++) moving = Split(moving).WithMoveCancelled();
+        moving = Split(moving);
         FakeShards informed = new(moving.Finished), behind = new(moving);
-        for (int shard = 1; shard < 5; shard++) Array.ForEach([informed, behind], node => node.Put(shard, $"of-{shard}"));
+        foreach (int shard in moving.Finished.Serving) Array.ForEach([informed, behind], node => node.Put(shard, $"of-{shard}"));
         await using RespClient first = new(informed), later = new(behind);
         List<string[]> pages = [(await first.CallAsync("SCAN", "0")).Split('|')];
         while (pages[^1][2] != "0") pages.Add((await later.CallAsync("SCAN", pages[^1][2])).Split('|'));
-        Assert.Equal(["of-1", "of-2", "of-3", "of-4"], pages.Select(page => page[^1]));
+        Assert.Equal(moving.Finished.Serving.Select(shard => $"of-{shard}"), pages.Select(page => page[^1]));
+
+        static ShardMap Split(ShardMap map) =>
+            map.WithMoveTo(RangePlanner.Plan(map, map.Moves + 1, new(MoveGoal.Split, map.Serving[0])).Ranges);
     }
 
     [Fact]

@@ -33,8 +33,7 @@ internal static class ReshardAdvice
             advice.Add($"shard {hot.Shard} is much busier than the others: {first}{Remedy(hot.Shard, topology.KeysOf(hot))}");
         if (topology.Shards.Where(static shard => shard.IsOverdue).ToArray() is [_, ..] overdue)
             advice.Add($"{overdue.Length} retired {(overdue.Length == 1 ? "shard still takes" : "shards still take")} disk and memory: "
-                + $"`cluster slot list` shows the slots that have not read shard {overdue[0].Shard} to its end. "
-                + "Start their consumers, or drop them");
+                + RemedyOfOverdue(overdue[0]));
         return [.. advice];
     }
 
@@ -43,6 +42,10 @@ internal static class ReshardAdvice
         && of(top) >= Factor * shards.Where(shard => shard.Shard != top.Shard).Average(of)
             ? top
             : null;
+
+    private static string RemedyOfOverdue(ShardView shard) => shard.Leader is null
+        ? $"shard {shard.Shard} has no leader. Bring back a majority of its replicas"
+        : $"`cluster slot list` shows the slots that have not read shard {shard.Shard} to its end. Start their consumers, or drop them";
 
     private static string Remedy(int shard, KeyRange keys) => keys switch
     {

@@ -10,7 +10,7 @@ namespace Cluster.Node.Resp;
 ///   I2 a node scans all shards if it leads nothing, or if the map may be older than its restart: it has forgotten what it led;
 ///   I3 a scan during which any term changes starts again over all shards. The cursor's scope is a checksum of the terms;
 ///   I4 a scan whose shard was moved goes on with the next number. Children have higher ones, so it repeats keys but misses none;
-///   I5 any other client may continue at a node that does not know those children yet. So its scope names the newest shards' move.
+///   I5 any other client may continue at a node that does not know those children yet. So its scope counts the finished moves.
 /// </summary>
 /// <param name="isClusterWide">It ignores the client's scope.</param>
 /// <param name="slot">It visits only the shard of this hash slot.</param>
@@ -50,7 +50,8 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
     /// <summary>The database is whole in a shard that the client scans at another node.</summary>
     public bool IsLeftToOthers => OnlyShard is { } only && First().Scope != 0 && !Includes(only);
 
-    private static int ScopeOf(ShardMap map) => map[map.Serving[^1]].BornIn is > 0 and var move ? 1 + move % ScanCursor.ScopeMax : 0;
+    /// <summary>Not a move's number: cancelled moves could put the next one so far ahead that it wraps around.</summary>
+    private static int ScopeOf(ShardMap map) => map.FinishedMoves > 0 ? 1 + map.FinishedMoves % ScanCursor.ScopeMax : 0;
 
     /// <summary>The scopes of moves wrap around.</summary>
     private static bool IsAhead(int scope, ShardMap map) => scope != 0 && ScopeOf(map) is var own

@@ -9,7 +9,7 @@ internal sealed record Options
 {
     public const string Usage = """
         bench/run [options]
-          --only PARTS       some of one,large,types,three,shards,failover; the default is all but types
+          --only PARTS       some of one,large,types,three,shards,moves,failover; the default is all but types and moves
           --rows PATTERN     only the work whose name matches this regular expression
           --before PROGRAM   also measure this other build of Cluster.Node
           --program PROGRAM  measure this build instead of the checkout's
@@ -83,7 +83,7 @@ internal sealed record Options
             options = options.With(name, value) with { Command = options.Command + Shown(name, value) };
         }
 
-        string[] known = options.At is [] ? [.. DefaultParts, "types"] : RemoteParts;
+        string[] known = options.At is [] ? [.. DefaultParts, "types", "moves"] : RemoteParts;
         return options.Only?.Except(known).FirstOrDefault() is { } unknown
             ? throw new ArgumentException($"--only takes {string.Join(',', known)}, not {unknown}")
             : options;

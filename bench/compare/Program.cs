@@ -33,6 +33,8 @@ try
         place.Clear();
         new ThreeNodeParts(session, launcher, results).Run();
         place.Clear();
+        MovesPart.Run(session, launcher, results);
+        place.Clear();
         FailoverPart.Run(session, place, results);
     }
     else

@@ -1,4 +1,5 @@
 using System.Net;
+using Cluster.Bench.Compare.Parts;
 using Cluster.Hosting;
 
 namespace Cluster.Bench.Tests;
@@ -31,6 +32,16 @@ public sealed class GeneratorTests : IAsyncLifetime
         var routed = Generator.Run(Target with { Routing = Routing.Leaders }, get, Moment, threads: 2);
         Assert.True(routed is { Succeeded: > 0, Failed: 0 }, routed.FirstError);
         Assert.True(Generator.Run(Target, get with { ValueBytes = 99 }, Moment) is { Succeeded: 0, Failed: > 0 });
+    }
+
+    [Fact]
+    public void A_load_lasts_until_its_move_has_finished_and_fails_with_a_refused_one()
+    {
+        var work = Work.Set.From(1);
+        var sample = Generator.Run(Target, work, TimeSpan.Zero, during: () => MovesPart.Move(Target, "2"));
+        Assert.True(sample is { Succeeded: > 1, Failed: 0 }, sample.FirstError);
+        Assert.Equal(2, new SlotMap(Target).Leaders.Count());
+        Assert.Throws<IOException>(() => Generator.Run(Target, work, TimeSpan.Zero, during: () => MovesPart.Move(Target, "0")));
     }
 
     [Fact]

@@ -7,7 +7,7 @@ namespace Cluster.Bench.Compare.Load;
 /// Under a fixed load, request n is due at n / rate. If no client is free then, it is sent later, but its wait counts from that moment.
 /// A stalled server thus cannot hide the requests that it kept from being sent.
 /// </summary>
-internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work work, double perSecond, TimeSpan duration)
+internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work work, double perSecond, TimeSpan duration, Task step)
 {
     private readonly Queue<int> _free = new(Enumerable.Range(0, clients.Length));
     private readonly int[][] _keys = [.. clients.Select(_ => new int[work.Pipeline])];
@@ -25,7 +25,7 @@ internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work wor
         {
             if (work.IsFill) return _sent < work.Keys ? _clock.Elapsed : null;
             var due = perSecond > 0 ? TimeSpan.FromSeconds(_sent / perSecond) : _clock.Elapsed;
-            return due < duration || _sent == 0 ? due : null;
+            return due < duration || _sent == 0 || !step.IsCompleted ? due : null;
         }
     }
 

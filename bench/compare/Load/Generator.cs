@@ -6,7 +6,9 @@ namespace Cluster.Bench.Compare.Load;
 internal static class Generator
 {
     /// <param name="serverTime">The server's processor time so far. It is read when all clients have connected, and at the end.</param>
-    public static Sample Run(Target target, Work work, TimeSpan duration, int threads = 1, Func<TimeSpan>? serverTime = null)
+    /// <param name="during">Runs beside a load at full speed, which lasts until it has returned.</param>
+    public static Sample Run(
+        Target target, Work work, TimeSpan duration, int threads = 1, Func<TimeSpan>? serverTime = null, Action? during = null)
     {
         var routes = work.IsFill ? [(target.Addresses[0], [])] : Routes(target, work);
         threads = work.IsFill ? 1 : Math.Min(threads, work.Clients);
@@ -21,11 +23,13 @@ internal static class Generator
                     : new RespClient(Resp.Connect(target, address), work, target.WaitsForReplica), keys));
             }
 
+            var step = during is null ? Task.CompletedTask : Task.Factory.StartNew(during, TaskCreationOptions.LongRunning);
             var loops = Enumerable.Range(0, threads).Select(thread => new ClientLoop(
-                [.. clients.Where((_, i) => i % threads == thread)], work, (double)work.PerSecond / threads, duration));
+                [.. clients.Where((_, i) => i % threads == thread)], work, (double)work.PerSecond / threads, duration, step));
             var running = loops.Select(loop => Task.Factory.StartNew(loop.Run, TaskCreationOptions.LongRunning));
             var (server, own) = (serverTime?.Invoke(), Environment.CpuUsage.TotalTime);
             var parts = Task.WhenAll(running).GetAwaiter().GetResult();
+            step.GetAwaiter().GetResult();
             return Sample.Join(parts) with
             {
                 ServerTime = serverTime?.Invoke() - server ?? TimeSpan.Zero,

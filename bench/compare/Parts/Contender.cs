@@ -12,6 +12,9 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>The work that is measured on it; null for all.</summary>
     public Work[]? Only { get; init; }
 
+    /// <summary>What happens to the server during each round. The round lasts at least as long.</summary>
+    public Action? During { get; init; }
+
     public Target Target => Server!.Target with { Routing = Routing };
 
     public bool Takes(Work work) => Only?.Contains(work) != false;

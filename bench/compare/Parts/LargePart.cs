@@ -8,9 +8,12 @@ internal static class LargePart
 {
     private const int ValueBytes = 1000;
 
+    /// <summary>That work on the large data set.</summary>
+    public static Work On(Work work, Options options) => work with { Keys = options.Megabytes * 1000, ValueBytes = ValueBytes };
+
     public static void Run(Session session, Contender[] contenders, Results results)
     {
-        Work Large(Work work) => work.Pipelined() with { Keys = session.Options.Megabytes * 1000, ValueBytes = ValueBytes };
+        Work Large(Work work) => On(work.Pipelined(), session.Options);
         var (reads, writes) = (session.Selected(Large(Work.Get)), session.Selected(Large(Work.Set)));
         if (reads is not [] || writes is not []) session.Fill(contenders, Large(Work.Set));
         // The system may have dropped the first server's files from memory while the others were filled.

@@ -65,7 +65,7 @@ internal sealed class Session(Options options)
             foreach (var work in works)
             {
                 foreach (var contender in round % 2 == 0 ? contenders : Enumerable.Reverse(contenders))
-                    if (contender.Takes(work) && Run(contender, work, options.Round, ShortRest) is { } sample)
+                    if (contender.Takes(work) && Run(contender, work, options.Round, ShortRest, contender.During) is { } sample)
                         figures.Add(contender.Name, work, sample);
             }
         }
@@ -115,13 +115,13 @@ internal sealed class Session(Options options)
         }
     }
 
-    private Sample? Run(Contender contender, Work work, TimeSpan duration, TimeSpan rest)
+    private Sample? Run(Contender contender, Work work, TimeSpan duration, TimeSpan rest, Action? during = null)
     {
         if (contender.Server is not { } server) return null;
         Sample? sample = null;
         Try(contender.Name, server, () =>
         {
-            sample = Generator.Run(contender.Target, work, duration, options.Threads, server.ProcessorTime);
+            sample = Generator.Run(contender.Target, work, duration, options.Threads, server.ProcessorTime, during);
             double client = sample.ClientTime.TotalMicroseconds / sample.Succeeded;
             Say($"{contender.Name}: {work.Name}: {sample.PerSecond:N0}/s, {sample.MicrosecondsEach:F1} µs (client {client:F1}), "
                 + $"p99 {sample.Waits.Quantile(0.99).TotalMilliseconds:F1} ms, longest {sample.Waits.Longest.TotalMilliseconds:F0} ms");

@@ -17,6 +17,8 @@ internal sealed class Results
 
     public Figures? Shards { get; set; }
 
+    public Figures? Moves { get; set; }
+
     /// <summary>Milliseconds until writes resumed, for each kill.</summary>
     public Dictionary<string, double[]>? Failover { get; set; }
 }

@@ -18,6 +18,7 @@ internal static class Tables
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));
         if (results.Shards is { } shards) yield return ("shards", Shards(shards));
+        if (results.Moves is { } moves) yield return ("moves", Moves(moves, moves.Works.Single()));
         if (results.Failover is { } failover) yield return ("failover", Failover(failover));
     }
 
@@ -82,6 +83,18 @@ internal static class Tables
             .. ((string[])[Names.OneShard, Names.OneShardForwarded]).Select(one => Ratio(figures.Ratio(
                 server, server.EndsWith(Names.Before(""), StringComparison.Ordinal) ? Names.Before(one) : one, Work.Set))),
         ]));
+
+    private static string Moves(Figures figures, Work work) => Table(
+        ["cluster", work.Name, $"against {MovesPart.Still}", "seconds", "p99 ms", "longest ms"],
+        from server in figures.Servers
+        let samples = figures.Of(server, work)
+        where samples is not []
+        select (string[])
+        [
+            server, Cell(figures, server, work), Ratio(figures.Ratio(server, MovesPart.Still, work)),
+            Short(Figures.Median(samples.Select(sample => sample.Elapsed.TotalSeconds))),
+            .. ((double[])[0.99, 1]).Select(share => Short(Sample.Join(samples).Waits.Quantile(share).TotalMilliseconds)),
+        ]);
 
     private static string Lasting(Dictionary<string, (Sample Sample, string Compacted)?> runs) => Table(
         ["server", "SET ×16", "p99 ms", "p99.9 ms", "longest ms", "compaction"],

@@ -83,6 +83,8 @@ internal sealed record Options
             options = options.With(name, value) with { Command = options.Command + Shown(name, value) };
         }
 
+        if (options.Before is not null && options.Has("moves"))
+            throw new ArgumentException("moves measures one build: leave out --before, and run it again with --program");
         string[] known = options.At is [] ? [.. DefaultParts, "types", "moves"] : RemoteParts;
         return options.Only?.Except(known).FirstOrDefault() is { } unknown
             ? throw new ArgumentException($"--only takes {string.Join(',', known)}, not {unknown}")

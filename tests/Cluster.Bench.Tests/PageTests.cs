@@ -34,6 +34,10 @@ public class PageTests
     public void Only_a_run_of_all_default_parts_has_a_summary(string arguments, bool isWhole) => Assert.Equal(
         isWhole, Tables.Of(new Results(), Options.Parse(arguments.Split(' '))).Any(table => table.Name == "summary"));
 
+    [Fact]
+    public void Moves_refuse_a_second_build() => Assert.StartsWith("moves measures one build", Assert.Throws<ArgumentException>(
+        () => Options.Parse(["--only", "moves", "--before", typeof(Options).Assembly.Location])).Message, StringComparison.Ordinal);
+
     [Theory]
     [InlineData("--rounds")]
     [InlineData("--rounds 0")]

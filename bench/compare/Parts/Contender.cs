@@ -12,7 +12,7 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>The work that is measured on it; null for all.</summary>
     public Work[]? Only { get; init; }
 
-    /// <summary>What happens to the server during each round. The round lasts at least as long.</summary>
+    /// <summary>What happens to the server during each round. The round then lasts as long as that does.</summary>
     public Action? During { get; init; }
 
     public Target Target => Server!.Target with { Routing = Routing };

@@ -65,8 +65,11 @@ internal sealed class Session(Options options)
             foreach (var work in works)
             {
                 foreach (var contender in round % 2 == 0 ? contenders : Enumerable.Reverse(contenders))
-                    if (contender.Takes(work) && Run(contender, work, options.Round, ShortRest, contender.During) is { } sample)
+                {
+                    var duration = contender.During is null ? options.Round : TimeSpan.Zero;
+                    if (contender.Takes(work) && Run(contender, work, duration, ShortRest, contender.During) is { } sample)
                         figures.Add(contender.Name, work, sample);
+                }
             }
         }
 

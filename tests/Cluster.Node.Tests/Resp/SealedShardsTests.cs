@@ -93,8 +93,14 @@ public sealed class SealedShardsTests : IAsyncLifetime
         Assert.Equal("+OK", await _client.ReplyAsync());
     }
 
-    [Theory, InlineData(0, 0), InlineData(1, 0), InlineData(1, 15), InlineData(1, 30), InlineData(30, 1)]
-    public async Task A_scan_that_goes_on_at_a_node_which_has_not_heard_of_the_seal_still_visits_the_children(int finished, int cancelled)
+    [Theory]
+    [InlineData(0, 0, "1 2 3 4")]
+    [InlineData(1, 0, "2 3 4 5 6")]
+    [InlineData(1, 15, "2 3 4 35 36")]
+    [InlineData(1, 30, "2 3 4 65 66")]
+    [InlineData(30, 1, "31 32 33 34 35 36 37 38 39 40 41 42 43 44 45 46 47 48 49 50 51 52 53 54 55 56 57 58 59 60 61 62 65 66")]
+    public async Task A_scan_that_goes_on_at_a_node_which_has_not_heard_of_the_seal_still_visits_the_children(
+        int finished, int cancelled, string visited)
     {
         var moving = ShardMap.Initial(3);
         for (int i = 0; i < finished; i++) moving = Split(moving).Finished;
@@ -105,7 +111,7 @@ public sealed class SealedShardsTests : IAsyncLifetime
         await using RespClient first = new(informed), later = new(behind);
         List<string[]> pages = [(await first.CallAsync("SCAN", "0")).Split('|')];
         while (pages[^1][2] != "0") pages.Add((await later.CallAsync("SCAN", pages[^1][2])).Split('|'));
-        Assert.Equal(moving.Finished.Serving.Select(shard => $"of-{shard}"), pages.Select(page => page[^1]));
+        Assert.Equal(visited.Split(' ').Select(shard => $"of-{shard}"), pages.Select(page => page[^1]));
 
         static ShardMap Split(ShardMap map) =>
             map.WithMoveTo(RangePlanner.Plan(map, map.Moves + 1, new(MoveGoal.Split, map.Serving[0])).Ranges);

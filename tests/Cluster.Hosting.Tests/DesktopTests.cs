@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Replicated;
+using Cluster.Actors.Dispatch;
 using Cluster.Buckets;
 using Cluster.Node.Tests;
 using Cluster.Node.Tests.Processes;
@@ -33,6 +34,21 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
 
     [Fact]
     public async Task Every_store_of_an_application_counts_its_runs() => Assert.InRange(await RunApplicationAsync(), 1, 2);
+
+    [Fact]
+    public async Task An_event_loop_that_several_threads_wake_runs_all_their_work()
+    {
+        using var loop = new EventLoop();
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(() =>
+        {
+            using var work = new SignalingWork();
+            for (int i = 0; i < 10_000; i++)
+            {
+                loop.Post(work);
+                Assert.True(work.Wait(Client.Patience), $"post {i} was lost");
+            }
+        })));
+    }
 
     [Fact]
     public void An_archive_folder_with_a_trailing_separator_is_created()
@@ -187,6 +203,11 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         using var process = Process.GetProcessById(int.Parse(File.ReadAllText(Path.Combine(Root, node, "node.pid"))));
         process.Kill();
         Assert.True(process.WaitForExit(Client.Patience));
+    }
+
+    private sealed class SignalingWork() : SemaphoreSlim(0), IThreadPoolWorkItem
+    {
+        public void Execute() => Release();
     }
 
     private sealed class Counter : ReceivePersistentActor

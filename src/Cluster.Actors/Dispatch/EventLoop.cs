@@ -281,9 +281,9 @@ public sealed class EventLoop : WorkLoop, IDisposable
         {
             _poller.Wake();
         }
-        catch (ObjectDisposedException) when (_hasEnded)
+        catch (Exception e) when (_hasEnded && e is ObjectDisposedException or SocketException)
         {
-            // Something else woke the thread first, and it has ended.
+            // Something else woke the thread first, and it has closed the poller before or during this call.
         }
     }
 

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Dispatch;
 /// Invariants:
 /// I1 An event disarms its direction, so a socket whose owner is busy does not keep the thread awake.
 /// I2 A removed socket is in no running Select. .NET would close it with a reset, and the peer could lose its last replies.
+/// I3 While the poller counts as woken, a datagram waits or is being sent. All further wakers rely on that one.
 /// </summary>
 internal sealed class SelectPoller : IPoller
 {
@@ -89,7 +90,14 @@ internal sealed class SelectPoller : IPoller
 
     public void Wake()
     {
-        if (Interlocked.Exchange(ref _isWoken, 1) == 0) _wake.Send("!"u8);
+        if (Interlocked.Exchange(ref _isWoken, 1) == 1) return;
+
+        // I3. The system may refuse a send while the last waker is still inside its own, or while it is short of buffers.
+        while (_wake.Send("!"u8, SocketFlags.None, out var error) == 0)
+        {
+            if (error is not (SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable)) throw new SocketException((int)error);
+            Thread.Sleep(1);
+        }
     }
 
     public void Dispose() => _wake.Dispose();

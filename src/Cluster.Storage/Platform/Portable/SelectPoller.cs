@@ -93,10 +93,11 @@ internal sealed class SelectPoller : IPoller
         if (Interlocked.Exchange(ref _isWoken, 1) == 1) return;
 
         // I3. The system may refuse a send while the last waker is still inside its own, or while it is short of buffers.
-        while (_wake.Send("!"u8, SocketFlags.None, out var error) == 0)
+        for (SpinWait backoff = default; _wake.Send("!"u8, SocketFlags.None, out var error) == 0; backoff.SpinOnce())
         {
-            if (error is not (SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable)) throw new SocketException((int)error);
-            Thread.Sleep(1);
+            if (error is SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable) continue;
+            Volatile.Write(ref _isWoken, 0);
+            throw new SocketException((int)error);
         }
     }
 

@@ -3,9 +3,6 @@ namespace Cluster.Buckets.Tests;
 /// <summary>Gives a test a folder, and closes the buckets that it has opened.</summary>
 public abstract class BucketTest : IDisposable
 {
-    /// <summary>Multiplies the rounds of the random tests.</summary>
-    protected static readonly int Scale = int.Parse(Environment.GetEnvironmentVariable("BUCKET_TEST_SCALE") ?? "1");
-
     /// <summary>Syncs and replicates only on Flush.</summary>
     protected static readonly BucketOptions Manual = new()
     {

@@ -1,4 +1,5 @@
 using Cluster.Storage;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Buckets.Tests;
@@ -174,7 +175,7 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
 
                 bucket.Dispose();
             });
-            for (int round = 0; round < 3 * Scale; round++)
+            for (int round = 0; round < Loops.Of(3); round++)
             {
                 var random = new Random(point * 1000 + round);
                 var after = round % 3 == 2 ? disk.AfterPowerLoss(random) : disk.Fork();
@@ -187,7 +188,7 @@ public class CrashTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTes
             }
 
             if (crashed) continue;
-            output.WriteLine($"{point} crash points, {3 * Scale} recoveries each");
+            output.WriteLine($"{point} crash points, {Loops.Of(3)} recoveries each");
             return;
         }
     }

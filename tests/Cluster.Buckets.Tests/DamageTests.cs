@@ -1,5 +1,6 @@
 using Cluster.Storage.Buckets;
 using Cluster.Storage.Checksums;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Buckets.Tests;
@@ -29,7 +30,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
     {
         var (disk, options) = Written(close: path == "/b");
         var random = new Random(1);
-        for (int round = 0; round < 100 * Scale; round++)
+        for (int round = 0; round < Loops.Of(100); round++)
         {
             var copy = disk.Fork();
             using var file = copy.Open(path, Storage.Files.FileOpening.Write);
@@ -68,7 +69,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
         var primary = Open("primary", Manual with { DeltaBatches = true, CompressBatches = compress });
         primary.Insert(Doc(1));
         var random = new Random(1);
-        for (int round = 0; round < 500 * Scale; round++)
+        for (int round = 0; round < Loops.Of(500); round++)
         {
             byte[] batch = Mutate(primary.ReadReplicationBatch(default)!.Data, random);
             BitConverter.TryWriteBytes(batch.AsSpan(56), Crc32C.Compute(batch.AsSpan(SealedBlock.Size)));
@@ -84,7 +85,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
     public void Changed_BSON_is_rejected_or_stays_readable()
     {
         var random = new Random(1);
-        for (int round = 0; round < 4000 * Scale; round++)
+        for (int round = 0; round < Loops.Of(4000); round++)
         {
             byte[] bson = Mutate(GoldenTests.AllTypes.ToBson(), random);
             if (Record.Exception(() => RawBson.Validate(bson)) is { } error)
@@ -151,7 +152,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
     private int[] Bits(long bytes)
     {
         int count = (int)bytes * 8;
-        int[] bits = [.. Enumerable.Range(0, count).Where(bit => bit < 768 || bit >= count - 512 || Scale >= 50 || bit % 251 == 0)];
+        int[] bits = [.. Enumerable.Range(0, count).Where(bit => bit < 768 || bit >= count - 512 || Loops.Of(1) >= 50 || bit % 251 == 0)];
         output.WriteLine($"{bits.Length} of {count} bits");
         return bits;
     }

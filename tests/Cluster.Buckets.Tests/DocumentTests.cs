@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;
 
@@ -167,11 +168,11 @@ public class DocumentTests : BucketTest
         bucket.EnsureIndex("n");
         bucket.InsertMany(Docs(0, 60, 2000).Select(document => document.Set("n", 0)));
         await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Factory.StartNew(Work, TaskCreationOptions.LongRunning)));
-        Assert.Equal(60, bucket.Count(new BsonDocument("n", 4 * 20 * Scale)));
+        Assert.Equal(60, bucket.Count(new BsonDocument("n", 4 * Loops.Of(20))));
 
         void Work()
         {
-            for (int i = 0; i < 200 * Scale; i++)
+            for (int i = 0; i < 10 * Loops.Of(20); i++)
             {
                 if (i % 10 == 0) bucket.Update("{}", """{"n": {"$plus": ["$.n", 1]}}""");
                 Assert.Equal(60, Assert.Single(bucket.Find(new() { Sort = "n" }).CountBy(document => document["n"])).Value);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;
 
@@ -10,7 +11,7 @@ public class KillTests : BucketTest
     public async Task A_killed_writer_loses_no_commit_and_its_replica_catches_up()
     {
         var random = new Random(1);
-        for (int round = 0; round < 4 * Scale; round++)
+        for (int round = 0; round < Loops.Of(4); round++)
         {
             string[] arguments = [typeof(KillTests).Assembly.Location, PathOf("primary"), PathOf("replica")];
             using var writer = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;

@@ -1,10 +1,11 @@
 using Cluster.Storage.Buckets;
+using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;
 
 public class ModelTests : BucketTest
 {
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 4 * Scale)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Loops.Of(4))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -1,3 +1,5 @@
+using Cluster.TestSupport;
+
 namespace Cluster.Buckets.Tests;
 
 public class WriteGroupTests : BucketTest
@@ -10,7 +12,7 @@ public class WriteGroupTests : BucketTest
         var (random, replica, alone) = (new Random(1), Open("replica"), Open("alone"));
         var grouped = Open("grouped", Logged(replica, _ => { }) with { CacheBytes = 48 * 8192, ChangeBytes = 3000, CheckpointPages = 500 });
         int failures = 0, writes = 0;
-        for (int round = 0; round < 40 * Scale; round++)
+        for (int round = 0; round < Loops.Of(40); round++)
         {
             _clock.Now += TimeSpan.FromSeconds(30);
             using var group = new WriteGroup(grouped);

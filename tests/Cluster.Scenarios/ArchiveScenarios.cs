@@ -9,10 +9,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _store = new();
 
-    /// <summary>CLUSTER_ARCHIVE_FAILOVERS sets the number of failovers.</summary>
-    private static int Failovers { get; } = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_FAILOVERS"), out int count)
-        ? count
-        : 5;
+    private static int Failovers { get; } = Scale.Long ? 50 : 5;
 
     private string Url => Path.Combine(_store.Path, "archive");
 

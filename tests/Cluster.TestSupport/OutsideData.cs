@@ -1,6 +1,8 @@
 namespace Cluster.TestSupport;
 
-/// <summary>The test sets of other projects, for the second tier. tests/fixtures/SOURCES.md says where they come from.</summary>
+/// <summary>
+/// The test sets of other projects. tests/fixtures/SOURCES.md says where they come from. A test that reads one names it in the trait Data.
+/// </summary>
 public static class OutsideData
 {
     public static string PathOf(string name) => Path.Combine(

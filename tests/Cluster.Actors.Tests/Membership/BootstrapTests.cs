@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Membership;
@@ -23,7 +24,7 @@ public sealed class BootstrapTests
     [InlineData(3)]
     public void Possible_founders_join_an_existing_cluster_that_they_discover(int expect)
     {
-        for (int seed = 1; seed <= 30; seed++)
+        for (int seed = 1; seed <= Loops.Of(30); seed++)
         {
             var run = new Run(seed, expect);
             run.Settle(20);
@@ -40,7 +41,7 @@ public sealed class BootstrapTests
     [Fact]
     public void No_cluster_forms_if_any_one_founder_has_heard_of_an_existing_one()
     {
-        for (int seed = 1; seed <= 30; seed++)
+        for (int seed = 1; seed <= Loops.Of(30); seed++)
         {
             var run = new Run(seed, nodes: 3);
             var member = new NodeEntry(Guid.NewGuid(), "member", "akka.tcp://cluster@127.0.0.1:5053", "", "", "");
@@ -54,7 +55,7 @@ public sealed class BootstrapTests
     [Fact]
     public void No_cluster_forms_while_any_one_founder_waits_for_a_seed_node()
     {
-        for (int seed = 1; seed <= 30; seed++)
+        for (int seed = 1; seed <= Loops.Of(30); seed++)
         {
             var run = new Run(seed, nodes: 3);
             run.Nodes[0].SilentSeed = "a seed";
@@ -70,7 +71,7 @@ public sealed class BootstrapTests
     [Fact]
     public void Sole_founders_that_start_together_form_one_cluster()
     {
-        for (int seed = 1; seed <= 30; seed++)
+        for (int seed = 1; seed <= Loops.Of(30); seed++)
         {
             var run = new Run(seed, nodes: 1) { Admits = true };
             for (int i = 0; i <= seed % 3; i++) run.Add();
@@ -127,7 +128,7 @@ public sealed class BootstrapTests
     [Fact]
     public void Exactly_one_cluster_forms_despite_message_loss_and_crashes()
     {
-        for (int seed = 1; seed <= 300; seed++)
+        for (int seed = 1; seed <= Loops.Of(300); seed++)
         {
             var run = new Run(seed, nodes: 2 + seed % 4);
             for (int step = 0; step < 150; step++)
@@ -147,7 +148,7 @@ public sealed class BootstrapTests
     [Fact]
     public void A_folder_lost_before_the_commit_never_makes_two_clusters()
     {
-        for (int seed = 1; seed <= 300; seed++)
+        for (int seed = 1; seed <= Loops.Of(300); seed++)
         {
             var run = new Run(seed, nodes: 3);
             for (int step = 0; step < 200; step++)
@@ -166,7 +167,7 @@ public sealed class BootstrapTests
     public void A_founder_never_enters_a_second_cluster_wherever_the_bootstrap_is_interrupted(int newcomers)
     {
         int halfBorn = 0;
-        for (int seed = 1; seed <= 60; seed++)
+        for (int seed = 1; seed <= Loops.Of(60); seed++)
         {
             for (int messages = 0; messages <= 6; messages++)
             {
@@ -196,7 +197,7 @@ public sealed class BootstrapTests
     public void A_node_left_with_a_dead_proposal_joins_the_cluster_that_the_others_have_formed()
     {
         int left = 0;
-        for (int seed = 1; seed <= 60; seed++)
+        for (int seed = 1; seed <= Loops.Of(60); seed++)
         {
             var run = new Run(seed, nodes: 3) { MessagesLeft = 2, Admits = true };
             run.Settle(6);
@@ -259,7 +260,7 @@ public sealed class BootstrapTests
     [Fact]
     public void A_node_restarted_with_an_older_build_confirms_only_a_level_that_it_supports()
     {
-        for (int seed = 1; seed <= 100; seed++)
+        for (int seed = 1; seed <= Loops.Of(100); seed++)
         {
             var run = new Run(seed, nodes: 3);
             for (int step = 0; step < 1 + seed % 6; step++) run.Step(lossPercent: 50, crashPercent: 0);

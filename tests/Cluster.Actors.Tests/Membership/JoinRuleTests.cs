@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Membership;
@@ -141,7 +142,7 @@ public sealed class JoinRuleTests
     [Fact]
     public void Of_several_Akka_clusters_of_the_same_nodes_exactly_one_remains_whatever_dead_members_they_list()
     {
-        for (int seed = 0; seed < 2_000; seed++)
+        for (int seed = 0; seed < Loops.Of(2_000); seed++)
         {
             var random = new Random(seed);
             NodeEntry[] nodes = [.. Enumerable.Range(1, random.Next(2, 8)).Select(i =>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Persistence.Log;
 using Cluster.Storage;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
@@ -8,7 +9,7 @@ namespace Cluster.Actors.Tests.Persistence;
 /// <summary>Any record is either applied or rejected with the typed error.</summary>
 public class EntryReplayFuzzTests
 {
-    private static readonly int Rounds = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1" ? 1_000_000 : 20_000;
+    private static readonly int Rounds = Loops.Of(20_000);
 
     [Fact]
     public void Damaged_records_only_raise_the_typed_error()

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Cluster.Actors.Tests.Persistence.Conformance;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
@@ -11,7 +12,7 @@ namespace Cluster.Actors.Tests.Persistence;
 /// <summary>A real process with both plugins is killed at random moments and started again on what it left.</summary>
 public sealed class KilledProcessTests : IDisposable
 {
-    private static readonly int Kills = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1" ? 200 : 6;
+    private static readonly int Kills = Loops.Of(6);
 
     private readonly PluginFolder _folder = new();
     private readonly Dictionary<string, Promises> _promises = [];

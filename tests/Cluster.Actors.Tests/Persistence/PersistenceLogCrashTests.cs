@@ -1,16 +1,15 @@
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
 
 public class PersistenceLogCrashTests
 {
-    private static readonly bool IsLong = Environment.GetEnvironmentVariable("CLUSTER_PERSISTENCE_LONG") == "1";
-
     [Fact]
     public void A_power_failure_loses_nothing_acknowledged_and_leaves_no_partial_batch()
     {
         int compactions = 0;
-        int lives = IsLong ? 5000 : 100;
+        int lives = Loops.Of(100);
         for (int seed = 0; seed < lives; seed++) compactions += Live(seed, failSyncs: false).Compactions;
         Assert.True(compactions > lives, $"only {compactions} compactions in {lives} lives");
     }
@@ -19,7 +18,7 @@ public class PersistenceLogCrashTests
     public void Nothing_acknowledged_is_lost_when_syncs_fail()
     {
         int failed = 0;
-        int lives = IsLong ? 3000 : 60;
+        int lives = Loops.Of(60);
         for (int seed = 0; seed < lives; seed++) failed += Live(1_000_000 + seed, failSyncs: true).FailedSyncs;
         Assert.True(failed > lives / 2, $"only {failed} failed syncs in {lives} lives");
     }
@@ -27,7 +26,7 @@ public class PersistenceLogCrashTests
     [Fact]
     public void A_crash_at_any_disk_operation_loses_nothing_acknowledged()
     {
-        for (int seed = 0; seed < (IsLong ? 30 : 2); seed++)
+        for (int seed = 0; seed < Loops.Of(2); seed++)
         {
             int operation = 0;
             while (Crash(seed, operation)) operation++;

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -110,7 +111,7 @@ public sealed class CommandBatchTests
         var good = new byte[batch.EncodedCommandsBytes];
         batch.WriteCommands(good);
         var random = new Random(1);
-        for (int round = 0; round < 5_000; round++)
+        for (int round = 0; round < Loops.Of(5_000); round++)
         {
             var bad = (byte[])good.Clone();
             for (int flips = random.Next(1, 4); flips > 0; flips--) bad[random.Next(bad.Length)] = (byte)random.Next(256);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Cluster.Actors.Shards;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -40,7 +41,7 @@ public class GlobPatternTests
         (string Glob, string Expression)[] elements =
             [("a", "a"), ("a", "a"), ("b", "b"), ("*", ".*"), ("*", ".*"), ("?", "."), ("[^a]", "[^a]"), ("[*a]", "[*a]"), (@"\*", @"\*")];
         var random = new Random(1);
-        for (int round = 0; round < 5000; round++)
+        for (int round = 0; round < Loops.Of(5000); round++)
         {
             var drawn = random.GetItems(elements, random.Next(9));
             string pattern = string.Concat(drawn.Select(element => element.Glob));

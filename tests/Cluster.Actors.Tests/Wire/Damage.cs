@@ -1,17 +1,16 @@
 using System.Buffers.Binary;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Wire;
 
 /// <summary>
 /// Decodes thousands of damaged inputs, each of which must yield a value or an expected error. The seed is fixed, and a failure prints its
-/// round and bytes. <c>CLUSTER_FUZZ_INPUTS</c> sets the count.
+/// round and bytes.
 /// </summary>
 internal static class Damage
 {
-    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int inputs)
-        ? inputs
-        : 20_000;
+    private static readonly int Inputs = Loops.Of(20_000);
 
     private static readonly int[] Extremes = [0, 1, -1, int.MaxValue, int.MinValue, 1 << 20, 1 << 28];
 

@@ -1,3 +1,4 @@
+using Cluster.TestSupport;
 using Xunit.Abstractions;
 
 namespace Cluster.Buckets.Tests;
@@ -7,7 +8,7 @@ public class MongoTests(ITestOutputHelper output) : BucketTest
 {
     private const int CasesPerSeed = 40;
 
-    private static readonly int Cases = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_MONGO_CASES") ?? "4000");
+    private static readonly int Cases = Loops.Of(4000);
     private static readonly int FirstSeed = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_MONGO_SEED") ?? "0");
 
     [Fact]

@@ -1,3 +1,5 @@
+using Cluster.TestSupport;
+
 namespace Cluster.Commands.Tests;
 
 public class KeyListTests
@@ -8,7 +10,7 @@ public class KeyListTests
     public void A_reused_list_finds_exactly_the_keys_since_it_was_cleared(int hashMask)
     {
         var (list, random) = (new KeyList<Key>(), new Random(1));
-        for (int round = 0; round < 400; round++)
+        for (int round = 0; round < Loops.Of(400); round++)
         {
             var model = new List<Key>();
             for (int tries = random.Next(round % 50 == 0 ? 3000 : 40); tries > 0; tries--)

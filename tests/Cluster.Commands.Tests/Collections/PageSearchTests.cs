@@ -1,3 +1,4 @@
+using Cluster.TestSupport;
 using static Cluster.Commands.Tests.TestKeys;
 
 namespace Cluster.Commands.Tests;
@@ -25,7 +26,7 @@ public class PageSearchTests
     public void Numbers_in_bulk_have_the_same_bytes_as_one_by_one()
     {
         var random = new Random(1);
-        for (int round = 0; round < 2000; round++)
+        for (int round = 0; round < Loops.Of(2000); round++)
         {
             uint[] numbers = new uint[random.Next(66)];
             var (single, bulk) = (new ByteBuffer(), new ByteBuffer());
@@ -43,7 +44,7 @@ public class PageSearchTests
     {
         var (random, numbers, bytes, read) = (new Random(1), new uint[64], new ByteBuffer(), new uint[64]);
         bytes.AppendVarints(numbers);
-        for (int round = 0; round < 5000; round++)
+        for (int round = 0; round < Loops.Of(5000); round++)
         {
             int index = random.Next(numbers.Length);
             uint changed = (uint)random.NextInt64(1L << random.Next(33));

@@ -1,3 +1,5 @@
+using Cluster.TestSupport;
+
 namespace Cluster.Commands.Tests.Dump;
 
 public class RdbTests
@@ -19,7 +21,7 @@ public class RdbTests
     [Fact]
     public void Random_keys_are_read_as_they_were_written_however_the_bytes_arrive()
     {
-        for (int seed = 0; seed < 150; seed++)
+        for (int seed = 0; seed < Loops.Of(150); seed++)
         {
             var (file, written) = RandomFile(seed, longest: seed % 10 == 0 ? 70_000 : 300);
             Assert.Equal(written, Read(new Trickle(file, new Random(seed))));

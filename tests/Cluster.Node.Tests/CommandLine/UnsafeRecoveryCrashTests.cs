@@ -2,6 +2,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Node.CommandLine;
 using Cluster.Storage;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;
@@ -9,8 +10,8 @@ namespace Cluster.Node.Tests.CommandLine;
 /// <summary>Crashes an unsafe recovery at every mutating disk call and repeats it until it succeeds.</summary>
 public sealed class UnsafeRecoveryCrashTests
 {
-    /// <summary>Lives per call and survivor; CLUSTER_CRASH_LIVES sets more for a long run.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out int lives) ? lives : 1;
+    /// <summary>Lives per call and survivor.</summary>
+    private static readonly int Lives = Loops.Of(1);
 
     private static readonly InterruptedCluster Before = InterruptedCluster.Create();
 

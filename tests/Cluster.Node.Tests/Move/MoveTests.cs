@@ -235,7 +235,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         Assert.Equal("1", await RunAsync([.. signIn, "IMPORT.APPLY {a} t 0 0 1  \0\0\x02\0\0\0 INCR {a}", "GET {a}"]));
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Data", "rdb")]
     public async Task Each_file_of_the_outside_set_gives_what_Redis_loads_from_it_and_so_does_its_export()
     {
         string[] files = Directory.GetFiles(OutsideData.PathOf("rdb"), "*.rdb");

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Actors.PageLogs;
 using Cluster.Storage.Checksums;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -49,14 +50,13 @@ public class PageLogFormatTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs for each decoder.</summary>
     [Theory]
     [InlineData("head")]
     [InlineData("entry")]
     [InlineData("request")]
     public void Damage_under_a_valid_checksum_gives_a_sound_value_or_the_typed_error(string kind)
     {
-        int inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int given) ? given : 3000;
+        int inputs = Loops.Of(3000);
         var random = new Random(1);
         byte[] golden = Golden(kind);
         int rejected = 0;

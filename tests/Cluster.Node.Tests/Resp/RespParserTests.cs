@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Node.Resp;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -113,7 +114,7 @@ public class RespParserTests
     {
         var random = new Random(7);
         byte[] alphabet = "*$+-:0123456789\r\n\r\n\"'\\x PINGset"u8.ToArray();
-        for (int run = 0; run < 20_000; run++)
+        for (int run = 0; run < Loops.Of(20_000); run++)
         {
             byte[] data = new byte[random.Next(1, 60)];
             if (run % 2 == 0) random.NextBytes(data);
@@ -128,7 +129,7 @@ public class RespParserTests
     {
         var random = new Random(11);
         byte[] whole = "*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$10\r\n0123456789\r\n*2\r\n$3\r\nGET\r\n$3\r\nkey\r\nPING \"x\"\r\n"u8.ToArray();
-        for (int run = 0; run < 20_000; run++)
+        for (int run = 0; run < Loops.Of(20_000); run++)
         {
             byte[] data = [.. whole];
             for (int i = random.Next(1, 4); i > 0; i--) data[random.Next(data.Length)] = (byte)random.Next(256);

@@ -11,7 +11,7 @@ namespace Cluster.Scenarios.Buckets;
 [Trait("Tier", "2")]
 public class BucketFailoverScenarios(ITestOutputHelper output)
 {
-    public static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_BUCKET_KILLS"), out int kills) ? kills : 1;
+    public static readonly int Kills = Scale.Long ? 20 : 1;
 
     private readonly ConcurrentQueue<int> _acknowledged = [], _rejected = [], _streamed = [];
     private volatile bool _isWriting = true, _isWatching = true;

@@ -1,21 +1,21 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Allocates ports below the ephemeral range, so that a restarted node finds its port free. Each port is allocated once per run.
-/// CLUSTER_SCENARIOS_PORTS=FIRST-LAST separates concurrent runs.
+/// Allocates ports below the ephemeral range, so that a restarted node finds its port free. Test processes run side by side, so each
+/// claims a block of TCP ports by binding the UDP port with the block's first number. The claim ends with the process.
 /// </summary>
 internal static class Ports
 {
-    private static readonly string[] Range = (Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS_PORTS") ?? "20000-31999").Split('-');
-    private static readonly int First = int.Parse(Range[0], CultureInfo.InvariantCulture);
-    private static readonly int End = int.Parse(Range[1], CultureInfo.InvariantCulture) + 1;
+    private const int First = 20_000;
+    private const int End = 32_000;
+    private const int Block = 100;
 
     private static readonly Lock Guard = new();
-    private static int _next = First + Random.Shared.Next(End - First);
+    private static readonly Dictionary<int, Socket> Claims = [];
+    private static int _next = Random.Shared.Next(First, End);
 
     public static int Take() => TakeRange(1);
 
@@ -24,27 +24,39 @@ internal static class Ports
     {
         lock (Guard)
         {
-            while (true)
+            for (int tried = 0; tried < End - First; tried += count)
             {
                 if (_next + count > End) _next = First;
                 int first = _next;
                 _next += count;
-                if (Enumerable.Range(first, count).All(IsFree)) return first;
+                if (Enumerable.Range(first, count).All(port => Claim(port - (port % Block)) && IsFree(port))) return first;
             }
+
+            throw new InvalidOperationException($"other processes hold all ports from {First} to {End - 1}");
         }
     }
 
+    private static bool Claim(int block) =>
+        Claims.ContainsKey(block) || (Bind(SocketType.Dgram, ProtocolType.Udp, block) is { } claim && Claims.TryAdd(block, claim));
+
     private static bool IsFree(int port)
     {
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using var socket = Bind(SocketType.Stream, ProtocolType.Tcp, port);
+        return socket is not null;
+    }
+
+    private static Socket? Bind(SocketType type, ProtocolType protocol, int port)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, type, protocol);
         try
         {
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
+            return socket;
         }
         catch (SocketException)
         {
-            return false;
+            socket.Dispose();
+            return null;
         }
     }
 }

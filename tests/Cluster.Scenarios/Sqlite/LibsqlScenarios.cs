@@ -9,7 +9,7 @@ namespace Cluster.Scenarios.Sqlite;
 [Trait("Tier", "2")]
 public sealed class LibsqlScenarios(ITestOutputHelper output) : IDisposable
 {
-    private static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SQLITE_KILLS"), out int kills) ? kills : 1;
+    private static readonly int Kills = Scale.Long ? 50 : 1;
 
     private readonly Folder _folder = new();
     private readonly ChildProcess _client = new("node", [Path.Combine(AppContext.BaseDirectory, "Sqlite", "libsql.cjs")]);

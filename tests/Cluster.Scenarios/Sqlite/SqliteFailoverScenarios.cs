@@ -8,7 +8,7 @@ namespace Cluster.Scenarios.Sqlite;
 [Trait("Tier", "2")]
 public class SqliteFailoverScenarios(ITestOutputHelper output)
 {
-    private static readonly int Kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SQLITE_KILLS"), out int kills) ? kills : 2;
+    private static readonly int Kills = Scale.Long ? 50 : 2;
 
     private int _replicaReads;
 

@@ -1,9 +1,10 @@
+using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
-/// <summary>CLUSTER_SQLITE_ROUNDS=500 is the long form. CLUSTER_SQLITE_SEED chooses other plans; timing varies in any case.</summary>
+/// <summary>CLUSTER_SQLITE_SEED chooses other plans; timing varies in any case.</summary>
 [Trait("Tier", "2")]
 public class SqliteTortureScenarios(ITestOutputHelper output)
 {
@@ -23,8 +24,9 @@ public class SqliteTortureScenarios(ITestOutputHelper output)
     private async Task RunAsync(bool usesS3, TortureFault[] plan)
     {
         var random = new Random((2 * (Variable("CLUSTER_SQLITE_SEED") ?? 1)) + (usesS3 ? 1 : 0));
-        if (Variable("CLUSTER_SQLITE_ROUNDS") is { } rounds)
+        if (Scale.Long)
         {
+            const int rounds = 500;
             TortureFault[] common = [.. Enum.GetValues<TortureFault>().Except([TortureFault.S3]), TortureFault.FullDisk];
             plan = usesS3
                 ? random.GetItems([.. common, .. Enumerable.Repeat(TortureFault.S3, 14)], rounds / 10)

@@ -7,14 +7,14 @@ namespace Cluster.Sqlite.Tests;
 
 public class SqliteWalReaderTests
 {
-    [Theory, Trait("Tier", "2")]
+    [Theory, Trait("Tier", "2"), Trait("Data", "wal")]
     [InlineData("ok", "1/0 2/2 2/2")]
     [InlineData("salt-mismatch", "1/0")]
     [InlineData("frame-checksum-mismatch", "1/0")]
     [InlineData("frame-salts", "2/2 2/2")]
     public void Reading_stops_at_the_first_invalid_frame(string name, string frames) => Assert.Equal(frames, Frames(Vector(name)));
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Data", "wal")]
     public void Reading_continues_after_a_frame_of_the_same_WAL_only()
     {
         var reader = SqliteWalReader.Open(new MemoryStream(Vector("ok")))!;
@@ -40,7 +40,7 @@ public class SqliteWalReaderTests
     {
         byte[] intact = Build();
         var random = new Random(1);
-        int inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out int count) ? count : 20_000;
+        int inputs = Loops.Of(20_000);
         for (int i = 0; i < inputs; i++)
         {
             int at = random.Next(4, intact.Length);

@@ -57,7 +57,7 @@ public sealed class LtxFormatTests
         Assert.Equal(expected, ProblemOf(Fixtures.Read($"ltx-vectors/{name}")));
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Data", "ltx-v1-litefs")]
     public void A_LiteFS_file_is_rejected_with_its_version() => Assert.Contains("version 1", Assert.Throws<LtxException>(
         () => Decode(File.ReadAllBytes(OutsideData.PathOf("ltx-v1-litefs/000000000000000d-000000000000000d.ltx")))).Message);
 
@@ -148,7 +148,7 @@ public sealed class LtxFormatTests
     [Fact]
     public void Merging_in_any_overlapping_groups_gives_the_latest_database()
     {
-        for (var seed = 0; seed < 100; seed++)
+        for (var seed = 0; seed < Loops.Of(100); seed++)
         {
             var history = new PageHistory(seed, checksums: seed % 2 == 0);
             var files = Enumerable.Range(0, 20).Select(_ => history.Next()).ToArray();

@@ -1,18 +1,17 @@
-using System.Globalization;
 using System.Text;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Sqlite.Tests;
 
-/// <summary>Decoders get damaged copies of valid files. CLUSTER_FUZZ_INPUTS sets how many each of them gets.</summary>
+/// <summary>Decoders get damaged copies of valid files.</summary>
 public sealed class LtxPropertyTests(ITestOutputHelper output)
 {
-    private static readonly int Inputs =
-        int.Parse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS") ?? "20000", CultureInfo.InvariantCulture);
+    private static readonly int Inputs = Loops.Of(20_000);
 
     private readonly byte[][] _files = [.. Enumerable.Range(0, 8).SelectMany(seed =>
     {

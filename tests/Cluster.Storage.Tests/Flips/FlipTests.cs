@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Storage.Tests.Flips;
 
-/// <summary>Flips single bits at uniformly chosen files and offsets of a shard folder. CLUSTER_FLIPS sets the number of flips.</summary>
+/// <summary>Flips single bits at uniformly chosen files and offsets of a shard folder.</summary>
 public sealed class FlipTests(ITestOutputHelper output)
 {
     private const int Threads = 2;
@@ -15,7 +16,7 @@ public sealed class FlipTests(ITestOutputHelper output)
     [Fact]
     public void No_flipped_bit_causes_silent_corruption()
     {
-        var flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FLIPS"), out var wanted) ? wanted : 10_000;
+        var flips = Loops.Of(10_000);
         var clock = Stopwatch.StartNew();
         var table = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var missed = new List<string>();

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -7,16 +8,14 @@ namespace Cluster.Storage.Tests.Fuzz;
 
 /// <summary>
 /// Feeds every decoder random, modified and truncated input, with and without valid checksums. It must parse or reject the input within
-/// bounded memory. CLUSTER_FUZZ_INPUTS sets the number of inputs per decoder.
+/// bounded memory.
 /// </summary>
 public sealed class DecoderFuzzTests(ITestOutputHelper output)
 {
     /// <summary>Allows for an exception with its stack trace and the first use of a pooled buffer.</summary>
     private const long BytesPerInput = 2 << 20;
 
-    private static readonly int Inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var inputs)
-        ? inputs
-        : 10_000;
+    private static readonly int Inputs = Loops.Of(10_000);
 
     private static readonly long[] Extremes =
         [0, 1, -1, int.MaxValue, int.MinValue, long.MaxValue, long.MinValue, 1 << 20, 128 << 20, 1L << 40];

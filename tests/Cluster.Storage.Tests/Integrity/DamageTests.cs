@@ -5,6 +5,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Integrity;
@@ -81,7 +82,7 @@ public sealed class DamageTests
     [Trait("Guarantee", "G6")]
     public void Random_flips_on_all_replicas_are_repaired_in_place(string suffix, bool restarts)
     {
-        for (var seed = 1; seed <= 15; seed++)
+        for (var seed = 1; seed <= Loops.Of(15); seed++)
         {
             var random = new Random(seed);
             using DamagedReplica a = Filled(seed, suffix), b = Filled(seed + 1, suffix), c = Filled(seed + 2, suffix);

@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys;
@@ -29,7 +30,7 @@ public class KeyOperationTests
     {
         var random = new Random(7);
         var accepted = 0;
-        for (var round = 0; round < 100_000; round++)
+        for (var round = 0; round < Loops.Of(100_000); round++)
         {
             var bytes = new byte[random.Next(48)];
             var written = bytes.Length < 24 ? 0 : KeyOperationWriter.Write(

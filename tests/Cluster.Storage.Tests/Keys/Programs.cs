@@ -1,3 +1,4 @@
+using Cluster.TestSupport;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -10,7 +11,7 @@ internal static class Programs
     public static void Check(int programs, int stepsMax, Action<int[]> property)
     {
         var steps = Gen.Choose(0, stepsMax).SelectMany(count => Gen.ArrayOf(Gen.Choose(0, int.MaxValue), count));
-        var config = Config.QuickThrowOnFailure.WithMaxTest(programs).WithQuietOnSuccess(true);
+        var config = Config.QuickThrowOnFailure.WithMaxTest(Loops.Of(programs)).WithQuietOnSuccess(true);
         FsCheck.Check.One(config, Prop.ForAll(Arb.From(steps, Shrink), property));
     }
 

@@ -1,13 +1,12 @@
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Log;
 
 public sealed class CrashTests
 {
-    /// <summary>Random runs per test; CLUSTER_CRASH_LIVES raises the number.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives)
-        ? lives
-        : 200;
+    /// <summary>Random runs per test.</summary>
+    private static readonly int Lives = Loops.Of(200);
 
     /// <summary>All crash points. The tests check that the random runs reach no other.</summary>
     public static readonly string[] Points =
@@ -40,7 +39,7 @@ public sealed class CrashTests
         var seen = new HashSet<string>();
         foreach (var point in Points)
         {
-            for (var seed = 0; seed < 25; seed++)
+            for (var seed = 0; seed < Loops.Of(25); seed++)
                 seen.UnionWith(RunSeed(seed, 80, point).PointsSeen);
         }
 
@@ -53,7 +52,7 @@ public sealed class CrashTests
         var seen = new HashSet<string>();
         foreach (var point in PointsAfterFailures)
         {
-            for (var seed = 0; seed < 25; seed++)
+            for (var seed = 0; seed < Loops.Of(25); seed++)
                 seen.UnionWith(RunSeed(seed, 80, point, failSyncs: true).PointsSeen);
         }
 

@@ -2,6 +2,7 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -109,7 +110,7 @@ public sealed class FullDiskTests
     [Fact]
     public void Nothing_acknowledged_is_lost_when_a_full_disk_meets_a_crash()
     {
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < Loops.Of(60); seed++)
         {
             var random = new Random(seed);
             var bench = Guarded(random.Next(30_000));

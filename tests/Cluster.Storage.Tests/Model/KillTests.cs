@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Writer;
 using Xunit;
 using Xunit.Abstractions;
@@ -9,8 +10,7 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Model;
 
 /// <summary>
-/// Repeatedly kills a process that writes to one real folder under full load, sometimes at a crash point or during recovery. CLUSTER_KILLS
-/// sets the number of kills.
+/// Repeatedly kills a process that writes to one real folder under full load, sometimes at a crash point or during recovery.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output) : IDisposable
 {
@@ -27,7 +27,7 @@ public sealed class KillTests(ITestOutputHelper output) : IDisposable
     [Trait("Guarantee", "G13"), Trait("Guarantee", "G23"), Trait("Guarantee", "G35")]
     public void A_killed_process_keeps_all_flushed_records_and_leaves_no_partial_record()
     {
-        var kills = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_KILLS"), out var wanted) ? wanted : 10;
+        var kills = Loops.Of(10);
         var random = new Random(kills);
         long whileOpening = 0, atPoints = 0, reportedInAll = 0;
         var clock = Stopwatch.StartNew();

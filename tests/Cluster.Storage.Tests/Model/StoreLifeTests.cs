@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using FsCheck;
 using FsCheck.Fluent;
 using Xunit;
@@ -8,7 +9,7 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Model;
 
 /// <summary>
-/// Random runs of a whole store. CLUSTER_MODEL_CASES sets their number and CLUSTER_MODEL_SEED the first seed. A failure is shrunk and
+/// Random runs of a whole store. CLUSTER_MODEL_SEED sets the first seed. A failure is shrunk and
 /// printed with the command that reproduces it.
 /// </summary>
 public sealed class StoreLifeTests(ITestOutputHelper output)
@@ -50,7 +51,7 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
             return;
         }
 
-        var cases = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_MODEL_CASES"), out var wanted) ? wanted : 6_000;
+        var cases = Loops.Of(6_000);
         var first = ulong.TryParse(Environment.GetEnvironmentVariable("CLUSTER_MODEL_SEED"), out var seed) ? seed : 1;
         var reports = new LifeReport[Threads];
         var failures = new string?[Threads];

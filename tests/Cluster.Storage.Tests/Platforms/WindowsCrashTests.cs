@@ -5,6 +5,7 @@ using Cluster.Storage.Tests.Log;
 using Cluster.Storage.Tests.Model;
 using Cluster.Storage.Tests.Repair;
 using Cluster.Storage.Tests.Snapshots;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -26,7 +27,7 @@ public sealed class WindowsCrashTests
     [Fact]
     public void A_store_keeps_flushed_records_under_random_faults() => WindowsRules.Run(() =>
     {
-        var cases = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_MODEL_CASES"), out var wanted) ? wanted : 600;
+        var cases = Loops.Of(600);
         var failure = StoreLifeTests.Check(cases, seed: 1, new LifeReport(), DiskLie.None, out _);
         Assert.True(failure is null, failure);
     });

@@ -7,6 +7,7 @@ using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.Storage.Tests.Log;
 using Cluster.Storage.Tests.Snapshots;
 using Cluster.Storage.Time;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Sessions;
@@ -20,7 +21,7 @@ public sealed class StoreSessionTests
     public void The_session_table_matches_the_log_after_crashes_truncations_hints_and_merges()
     {
         int evicted = 0, merged = 0, hinted = 0, cut = 0;
-        for (var seed = 0; seed < 40; seed++)
+        for (var seed = 0; seed < Loops.Of(40); seed++)
         {
             using var life = new Life(seed, seed % 3 != 0);
             for (var step = 0; step < 60; step++)

@@ -1,4 +1,5 @@
 using Cluster.Storage.Slots;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Slots;
@@ -108,7 +109,7 @@ public sealed class ReplicationSlotTableTests
     [InlineData(3)]
     public void Replay_and_truncation_preserve_the_slot_table_and_its_floor(int seed)
     {
-        for (var round = 0; round < 40; round++)
+        for (var round = 0; round < Loops.Of(40); round++)
         {
             var random = new Random((seed * 1000) + round);
             var life = new SlotLife(random);

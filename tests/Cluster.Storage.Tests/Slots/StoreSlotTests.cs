@@ -1,6 +1,7 @@
 using Cluster.Storage.Slots;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Snapshots;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Slots;
@@ -14,7 +15,7 @@ public sealed class StoreSlotTests
     {
         int crashes = 0, released = 0, merged = 0, cuts = 0;
         var points = new HashSet<string>();
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < Loops.Of(60); seed++)
         {
             using var life = new StoreSlotLife(seed);
             for (var step = 0; step < 60; step++)

@@ -1,6 +1,7 @@
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -20,10 +21,8 @@ public sealed class InstallCrashTests
         "install.cleaned", "install.done",
     ];
 
-    /// <summary>Random runs per variant; CLUSTER_CRASH_LIVES raises the number.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives)
-        ? lives
-        : 100;
+    /// <summary>Random runs per variant.</summary>
+    private static readonly int Lives = Loops.Of(100);
 
     [Fact]
     public void A_folder_lost_during_an_installation_is_reported_as_missing_and_can_be_restored()

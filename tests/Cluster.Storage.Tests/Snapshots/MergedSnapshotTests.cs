@@ -1,6 +1,7 @@
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
@@ -10,7 +11,7 @@ public sealed class MergedSnapshotTests
     [Fact]
     public void A_snapshot_of_a_merged_shard_restores_the_same_state()
     {
-        for (var seed = 0; seed < 25; seed++)
+        for (var seed = 0; seed < Loops.Of(25); seed++)
         {
             using var source = ReplicaBench.Merged(seed, 150 + (seed * 10), out var state);
             Assert.Equal(state, source.State());
@@ -26,7 +27,7 @@ public sealed class MergedSnapshotTests
     [Fact]
     public void Later_merges_and_releases_do_not_change_a_snapshot()
     {
-        for (var seed = 0; seed < 15; seed++)
+        for (var seed = 0; seed < Loops.Of(15); seed++)
         {
             using var source = ReplicaBench.Merged(seed, 150, out var state);
             using var lease = source.Lease();
@@ -89,7 +90,7 @@ public sealed class MergedSnapshotTests
     [Fact]
     public void A_snapshot_includes_all_records_that_its_data_files_depend_on()
     {
-        for (var seed = 0; seed < 30; seed++)
+        for (var seed = 0; seed < Loops.Of(30); seed++)
         {
             using var source = ReplicaBench.Merged(seed, 100, out _, segmentBytes: 1500);
             var random = new Random(seed);

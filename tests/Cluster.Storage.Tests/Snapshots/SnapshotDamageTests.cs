@@ -3,16 +3,14 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
 
 public sealed class SnapshotDamageTests
 {
-    /// <summary>CLUSTER_SNAPSHOT_FLIPS sets more for a long run.</summary>
-    private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_SNAPSHOT_FLIPS"), out var flips)
-        ? flips
-        : 3000;
+    private static readonly int Flips = Loops.Of(3000);
 
     [Fact]
     public void A_bit_flipped_in_transit_is_detected() => SnapshotFlips.InStream(Flips, seed: 1);

@@ -1,6 +1,7 @@
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;
@@ -10,7 +11,7 @@ public sealed class SnapshotTests
     [Fact]
     public void A_snapshot_restores_the_state_at_its_last_record()
     {
-        for (var seed = 0; seed < 30; seed++)
+        for (var seed = 0; seed < Loops.Of(30); seed++)
         {
             using var source = ReplicaBench.Filled(seed, 20 + (seed * 9));
             using var lease = source.Lease();
@@ -45,7 +46,7 @@ public sealed class SnapshotTests
     [Fact]
     public void A_snapshot_contains_only_committed_records()
     {
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < Loops.Of(60); seed++)
         {
             using var source = ReplicaBench.Filled(seed, 60);
             var random = new Random(seed);
@@ -62,7 +63,7 @@ public sealed class SnapshotTests
     [Fact]
     public void Later_changes_at_the_source_do_not_affect_a_snapshot()
     {
-        for (var seed = 0; seed < 20; seed++)
+        for (var seed = 0; seed < Loops.Of(20); seed++)
         {
             using var source = ReplicaBench.Filled(seed, 120);
             using var twin = source.TwinAt(source.Store.CommitLsn);

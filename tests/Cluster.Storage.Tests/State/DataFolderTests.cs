@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Microsoft.Win32.SafeHandles;
 using Xunit;
@@ -29,7 +30,7 @@ public sealed partial class DataFolderTests : IDisposable
             Assert.Throws<SimulatedCrashException>(() => DurableFolder.Ensure(first, Folder));
             var second = first.AfterProcessDeath();
             DurableFolder.Ensure(second, Folder + "/");
-            for (var seed = 0; seed < 20; seed++)
+            for (var seed = 0; seed < Loops.Of(20); seed++)
                 Assert.True(second.AfterPowerLoss(new Random(seed)).FolderExists(Folder), $"call {call}, seed {seed}");
         }
     }

@@ -1,6 +1,7 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.State;
@@ -101,7 +102,7 @@ public sealed class ShardManifestTests
     {
         var random = new Random(5);
         var sample = ShardManifestCodec.Encode(Sample);
-        for (var round = 0; round < 20_000; round++)
+        for (var round = 0; round < Loops.Of(20_000); round++)
         {
             var bytes = sample.ToArray();
             for (var change = random.Next(1, 6); change > 0; change--)

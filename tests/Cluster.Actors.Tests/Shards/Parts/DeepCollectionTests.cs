@@ -2,6 +2,7 @@ using System.Globalization;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -76,7 +77,7 @@ public sealed class DeepCollectionTests : PartTestKit
     {
         var (random, model) = (new Random(1), new Dictionary<string, int>());
         string[] members = [.. Enumerable.Range(0, 1000).Select(_ => NewElement())];
-        for (int round = 0; round < 300; round++)
+        for (int round = 0; round < Loops.Of(300); round++)
         {
             Run([.. Enumerable.Range(0, 1 + random.Next(40)).Select(_ => Change(members[random.Next(members.Length)]))]);
             CommitAll();

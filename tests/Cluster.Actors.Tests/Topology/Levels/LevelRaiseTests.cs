@@ -1,6 +1,7 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology.Levels;
@@ -83,7 +84,7 @@ public sealed class LevelRaiseTests
     {
         int raises = 0;
         int refusals = 0;
-        for (int seed = 1; seed <= 200; seed++)
+        for (int seed = 1; seed <= Loops.Of(200); seed++)
         {
             var life = new LevelRaiseModel(seed);
             for (int step = 0; step < 300; step++) life.Step();

@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology.Placement;
+using Cluster.TestSupport;
 using FsCheck;
 using FsCheck.Fluent;
 using Xunit;
@@ -70,7 +71,7 @@ public class PlannerTests
     [Fact]
     public void Any_sequence_of_node_changes_ends_balanced_and_never_removes_too_many_live_voters()
     {
-        int cases = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_PLACEMENT_CASES"), out int wanted) ? wanted : 300;
+        int cases = Loops.Of(300);
         var lives = Gen.Choose(1, 60).SelectMany(static count => Gen.ArrayOf(Gen.Choose(0, int.MaxValue), count));
         FsCheck.Check.One(
             Config.QuickThrowOnFailure.WithMaxTest(cases).WithQuietOnSuccess(true), Prop.ForAll(Arb.From(lives), life => Live(life)));

@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology.Resharding;
@@ -48,7 +49,7 @@ public sealed class RangePlannerTests
     [Fact]
     public void Any_series_of_wishes_keeps_each_key_in_one_shard_and_is_met()
     {
-        for (int seed = 0; seed < 100; seed++)
+        for (int seed = 0; seed < Loops.Of(100); seed++)
         {
             var random = new Random(seed);
             var map = ShardMap.Initial(random.Next(1, 6));

@@ -156,7 +156,7 @@ public sealed class AgeTests
     }
 
     /// <summary>The project's own vectors (C2SP/CCTV).</summary>
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Data", "age-testkit")]
     public void The_official_test_vectors_give_their_expected_results()
     {
         var judged = 0;

@@ -1,16 +1,16 @@
 using System.Text;
 using Cluster.Storage.Archive.Layout;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Layout;
 
 public sealed class ArchiveDocumentTests
 {
-    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs.</summary>
     [Fact]
     public void Modified_metadata_fails_its_checksum_and_never_crashes_the_reader()
     {
-        var inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var asked) ? asked : 300;
+        var inputs = Loops.Of(300);
         var bench = ArchiveBench.Small(ArchiveEncoding.Plain);
         var random = new Random(5);
         var documents = bench.Store.Objects.Where(static item => ArchiveNames.KindOf(item.Key) is not ArchiveNameKind.Data).ToList();

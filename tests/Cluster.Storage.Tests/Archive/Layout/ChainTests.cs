@@ -1,6 +1,7 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Verify;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Layout;
@@ -34,7 +35,7 @@ public sealed class ChainTests
     [Trait("Guarantee", "G41")]
     public void A_chain_covers_exactly_the_contiguous_records_from_its_start()
     {
-        for (var seed = 0; seed < 200; seed++)
+        for (var seed = 0; seed < Loops.Of(200); seed++)
         {
             var random = new Random(seed);
             var objects = new List<ArchiveObject>();

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using Cluster.Storage.Archive.Lz4;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Lz4;
@@ -101,11 +102,10 @@ public sealed class Lz4Tests
         }
     }
 
-    /// <summary>CLUSTER_FUZZ_INPUTS sets the number of inputs.</summary>
     [Fact]
     public void Damaged_frames_are_refused_with_bounded_memory()
     {
-        var inputs = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_FUZZ_INPUTS"), out var asked) ? asked : 1_000;
+        var inputs = Loops.Of(1_000);
         var random = new Random(9);
         byte[] plain = [];
         byte[] frame = [];

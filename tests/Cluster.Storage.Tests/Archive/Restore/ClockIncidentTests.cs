@@ -2,6 +2,7 @@ using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Tests.Archive.Layout;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -42,7 +43,7 @@ public sealed class ClockIncidentTests
     [Fact]
     public async Task Every_time_in_a_random_history_is_restored_exactly_or_rejected_with_correct_bounds()
     {
-        var lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES"), out var count) ? count : 24;
+        var lives = Loops.Of(24);
         for (var seed = 0; seed < lives; seed++)
         {
             var random = new Random(seed);

@@ -2,6 +2,7 @@ using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Log;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -9,12 +10,11 @@ namespace Cluster.Storage.Tests.Archive.Upload;
 
 public sealed class ArchiverTests
 {
-    /// <summary>CLUSTER_ARCHIVE_LIVES sets the number of random runs. A failing run prints its seed.</summary>
+    /// <summary>A failing run prints its seed.</summary>
     [Fact]
     public async Task The_archive_stays_complete_through_failovers_store_faults_merges_and_snapshots()
     {
-        var lives = int.Parse(
-            Environment.GetEnvironmentVariable("CLUSTER_ARCHIVE_LIVES") ?? "12", System.Globalization.CultureInfo.InvariantCulture);
+        var lives = Loops.Of(12);
         for (var seed = 1; seed <= lives; seed++)
         {
             try

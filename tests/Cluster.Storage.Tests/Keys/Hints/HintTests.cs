@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -9,13 +10,12 @@ namespace Cluster.Storage.Tests.Keys.Hints;
 
 public sealed class HintTests
 {
-    /// <summary>Flips in the normal run; CLUSTER_HINT_FLIPS sets more for a long one.</summary>
-    private static readonly int Flips = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_HINT_FLIPS"), out var flips) ? flips : 400;
+    private static readonly int Flips = Loops.Of(400);
 
     [Fact]
     public void Opening_from_hints_gives_the_same_state_as_replaying_the_log()
     {
-        for (var seed = 0; seed < 20; seed++)
+        for (var seed = 0; seed < Loops.Of(20); seed++)
         {
             using var written = HintBench.Filled(seed, 100 + (seed * 20)).Idle();
             Assert.Equal(written.SealedSegments.Length, written.HintFiles.Length);

@@ -1,3 +1,4 @@
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -5,8 +6,8 @@ namespace Cluster.Storage.Tests.Keys.Merge;
 
 public class MergeModelTests
 {
-    /// <summary>Random runs per test; CLUSTER_CRASH_LIVES raises the number.</summary>
-    private static readonly int Lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var lives) ? lives : 24;
+    /// <summary>Random runs per test.</summary>
+    private static readonly int Lives = Loops.Of(24);
 
     /// <summary>Every point that a merge passes.</summary>
     public static readonly string[] Points =

@@ -2,6 +2,7 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -69,7 +70,7 @@ public sealed class SharedWalTests
     public void Acknowledged_records_survive_random_crashes_failed_syncs_and_truncations()
     {
         var steps = new HashSet<string>();
-        var lives = int.TryParse(Environment.GetEnvironmentVariable("CLUSTER_CRASH_LIVES"), out var wanted) ? wanted : 150;
+        var lives = Loops.Of(150);
         for (var seed = 1; seed <= lives; seed++)
         {
             var random = new Random(seed);

@@ -7,7 +7,7 @@ public class ModelTests : BucketTest
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Loops.Of(4))];
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [MemberData(nameof(Seeds))]
     public void Queries_and_updates_agree_with_a_naive_model_with_and_without_indexes(int seed)
     {

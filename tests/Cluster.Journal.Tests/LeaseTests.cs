@@ -37,7 +37,7 @@ public class LeaseTests(SharedNode shared)
         Assert.True(await other.Acquire());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_holder_renews_and_when_it_is_cut_off_has_given_up_before_its_namesake_takes_over()
     {
         const string hocon = """

@@ -30,7 +30,7 @@ public class QueryTests(SharedNode shared)
         }
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1, "forward")]
     [InlineData(3, "redirect")]
     public async Task Writers_a_live_query_and_its_offsets_go_on_while_the_shards_change(int count, string routing)
@@ -59,7 +59,7 @@ public class QueryTests(SharedNode shared)
         Assert.Equal(counts[0], (await app.RecoverAsync("id-0")).Events.Count);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_waiting_query_is_woken_after_its_shard_was_split()
     {
         await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");

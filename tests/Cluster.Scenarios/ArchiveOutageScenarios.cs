@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 /// <summary>
 /// Archives that reject uploads, fill up or become unreachable under writes, and nodes that are partitioned while archiving.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();

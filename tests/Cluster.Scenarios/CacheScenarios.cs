@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Collection(nameof(Alone))]
 public class CacheScenarios
 {
     private const int Bound = 1 << 20;

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>What clients and the command line see of the nodes' certificates.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class CertificateScenarios(ITestOutputHelper output)
 {
     [Theory]

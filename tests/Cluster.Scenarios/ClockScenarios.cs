@@ -9,7 +9,7 @@ namespace Cluster.Scenarios;
 /// A wall clock is wrong for a while and is then corrected. <see cref="ClockPromises"/> must hold. Each scenario runs with one offset, in
 /// seconds. CLUSTER_CLOCK_OFFSETS=all or CLUSTER_SCENARIOS=long selects all six offsets. A list such as 60,-3600 selects those.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();

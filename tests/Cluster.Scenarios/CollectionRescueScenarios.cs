@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Large collections of every type on their way through the storage engine and the archive.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDisposable
 {
     private const int Elements = 6000;

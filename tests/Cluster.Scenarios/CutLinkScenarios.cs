@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Two nodes cannot reach each other, and the third reaches both.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class CutLinkScenarios(ITestOutputHelper output)
 {
     [Fact]

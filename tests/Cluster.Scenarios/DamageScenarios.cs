@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Bits flip and blocks are lost in the folders of real nodes.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly string[] SmallFiles =

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class EncryptedRequestScenarios
 {
     [Fact]

@@ -61,7 +61,7 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         }
     });
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public Task Without_a_majority_each_error_says_what_is_known_and_service_returns_by_itself() => shared.RunAsync(output, async cluster =>
     {
         var survivor = await cluster.LeaderOfMostAsync();
@@ -117,7 +117,7 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
     /// Commands queue up in the paused leader's sockets. On resuming, it reads them before it learns of the new leaders. It must not reply
     /// from stale state.
     /// </summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Platform", "Linux")]
     public Task A_leader_that_slept_answers_nothing_stale_loses_nothing_and_rejoins() => shared.RunAsync(output, async cluster =>
     {

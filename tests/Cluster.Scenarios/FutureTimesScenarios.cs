@@ -7,7 +7,7 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>A golden data folder whose node ran two days ahead for a while (tests/fixtures/SOURCES.md).</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class FutureTimesScenarios
 {
     private const long WrittenAt = 1_798_151_485;

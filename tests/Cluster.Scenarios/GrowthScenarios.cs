@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 /// <summary>
 /// Nodes join and leave permanently under writes. No acknowledged write is lost. Clients that retry definite rejections see no error.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class GrowthScenarios(ITestOutputHelper output)
 {
     [Fact]

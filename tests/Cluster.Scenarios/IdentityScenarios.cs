@@ -9,7 +9,7 @@ namespace Cluster.Scenarios;
 [Collection(SharedClusterUsers.Name)]
 public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G9")]
     public Task A_node_with_the_folder_of_another_cluster_refuses() => shared.RunAsync(output, async cluster =>
     {

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class IdleArchiveScenarios(ITestOutputHelper output) : IDisposable
 {
     private const int Shards = 4;

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Operator tasks on a serving cluster of four nodes. Each scenario starts with a balanced placement.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class LifeScenarios(LifeScenarios.Nodes nodes, ITestOutputHelper output) : IClassFixture<LifeScenarios.Nodes>
 {
     private const int Shards = 2;

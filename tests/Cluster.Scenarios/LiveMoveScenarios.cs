@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>`cluster import --follow` as a process, while it, its source and the cluster fail.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly Application Sidekiq = new(

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Nodes with the threads of a larger machine: several event loops, sync threads and merge threads.</summary>
+[Trait("Tier", "2")]
 public class ManyCoresScenarios(ITestOutputHelper output)
 {
     [Fact]

@@ -10,7 +10,7 @@ namespace Cluster.Scenarios;
 /// The long form measures the cost and reaction times of a cluster with the maximum shard count. The short form checks the behaviour with
 /// fewer shards. docs/testing.md lists the limits.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class ManyShardsScenarios(ITestOutputHelper output)
 {
     private static readonly int Shards = Scale.Long ? 1024 : 64;

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public sealed class MonitoringScenarios : IDisposable
 {
     private readonly Folder _folder = new();
@@ -42,7 +43,7 @@ public sealed class MonitoringScenarios : IDisposable
         Assert.Contains("\ncluster_resp_refused_writes_total{code=\"MISCONF\"} 1\n", await MetricsAsync(node));
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact]
     public async Task Metrics_count_keys_and_syncs_and_pass_promtool()
     {
         string[] archive = [$"cluster.archive.url=file://{_folder.Path}/archive", "cluster.archive.test-restore-interval=1h"];

@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Restores and unsafe recoveries of a cluster that moves its keys. Write number i sets key i % Keys to i.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
 {
     private const int Keys = 200, SealedPhase = 3, ReadyPhase = 5;

@@ -7,7 +7,7 @@ namespace Cluster.Scenarios;
 
 public class OneNodeScenarios(ITestOutputHelper output)
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_snapshot_request_fails_on_a_node_without_an_archive()
     {
         using var folder = new Folder();

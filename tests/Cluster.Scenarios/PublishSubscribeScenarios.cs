@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public sealed class PublishSubscribeScenarios
 {
     [Fact]

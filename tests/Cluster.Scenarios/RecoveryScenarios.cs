@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>A majority of the nodes is lost permanently, and an operator recovers from the rest.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class RecoveryScenarios(ITestOutputHelper output)
 {
     private const int Keys = 300;

@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>`repair` truncates the log of the node that began a cluster alone.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class RepairScenarios : IDisposable
 {
     private readonly GrowingCluster _cluster = new(nodes: 3, "cluster.shards=1");

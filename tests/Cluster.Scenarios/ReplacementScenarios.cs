@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class ReplacementScenarios(ITestOutputHelper output)
 {
     [Fact]

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public class ReplicaReadScenarios
 {
     /// <summary>DemandReplica sends what the default sends while the library has no connection to the leader.</summary>

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Archives a running cluster and restores it into new nodes.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Identity = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Replicas that were offline for longer than the log is retained.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class ResyncScenarios(ITestOutputHelper output)
 {
     private const int KeysOfShard = 64;

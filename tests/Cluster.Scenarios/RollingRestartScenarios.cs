@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>During planned stops, clients see nothing worse than closed connections and definite rejections.</summary>
-[Collection(SharedClusterUsers.Name)]
+[Trait("Tier", "2"), Collection(SharedClusterUsers.Name)]
 public class RollingRestartScenarios(SharedCluster shared, ITestOutputHelper output)
 {
     /// <summary>An unknown outcome is an error unless a shard held an unplanned election, which an overloaded machine can cause.</summary>

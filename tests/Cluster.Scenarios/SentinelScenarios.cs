@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public sealed class SentinelScenarios
 {
     [Fact]

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Log retention by replication slots across leader changes.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class SlotScenarios(ITestOutputHelper output)
 {
     private const int KeysOfShard = 64;

@@ -9,7 +9,7 @@ public sealed class StandardStreamScenarios : IDisposable
 {
     private readonly Folder _folder = new();
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("")]
     [InlineData("exec >/dev/full 2>&1")]
     [InlineData("exec >&- 2>&-")]

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
+[Trait("Tier", "2")]
 public class StartScenarios(ITestOutputHelper output)
 {
     [Fact]

@@ -6,7 +6,7 @@ using static Cluster.Scenarios.Harness.Certificates;
 namespace Cluster.Scenarios;
 
 /// <summary>A node that fails authentication logs one line about it and does not disturb the cluster.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class StrangerScenarios(ITestOutputHelper output)
 {
     private const string Refusal = "set the same cluster.secret on both";

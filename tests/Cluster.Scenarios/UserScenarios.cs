@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>Users and settings that the cluster keeps. Every password is `p`.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class UserScenarios
 {
     private const string Shared = "cluster.shared-config=on";

@@ -217,7 +217,7 @@ public sealed class BootstrapTests
             Assert.True(late.Core.Committed is not null, $"seed {seed}: {late.Core.Waiting}");
         }
 
-        Assert.Equal(60, left);
+        Assert.Equal(Loops.Of(60), left);
     }
 
     [Fact]

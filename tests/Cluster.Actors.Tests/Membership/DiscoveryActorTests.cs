@@ -57,7 +57,7 @@ public sealed class DiscoveryActorTests : TestKit, INodeHost
         _actor = Sys.ActorOf(DiscoveryActor.Props(node));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(true, typeof(Announce))]
     [InlineData(false, typeof(AnnounceRefused))]
     public async Task A_node_with_an_empty_disk_gets_the_name_of_one_just_heard_only_at_its_address(bool isSameAddress, Type outcome)
@@ -88,7 +88,7 @@ public sealed class DiscoveryActorTests : TestKit, INodeHost
         Assert.Equal(newer.Epoch, _file.Load().Committed!.Epoch);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_node_that_was_given_up_stops_although_its_disk_is_full()
     {
         await KnownAsync();

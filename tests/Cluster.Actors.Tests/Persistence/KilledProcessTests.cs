@@ -32,7 +32,7 @@ public sealed class KilledProcessTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Kills_lose_no_acknowledged_event_split_no_batch_and_reuse_no_sequence_number()
     {
         for (int i = 0; i < PersistingProcess.Actors; i++) _promises[PersistingProcess.IdOf(i)] = new Promises();

@@ -49,7 +49,7 @@ public sealed class OpeningPluginLogTests : IDisposable
         await again.Close().WaitAsync(Patience);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_bytes_queued_while_a_log_opens_are_bounded()
     {
         PluginLog log = Opening();

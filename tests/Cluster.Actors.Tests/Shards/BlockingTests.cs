@@ -15,7 +15,7 @@ public sealed class BlockingTests : ShardTestKit
 
     public enum Change { None, Transfer, Crash }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(Change.None)]
     [InlineData(Change.Transfer)]
     [InlineData(Change.Crash)]
@@ -33,7 +33,7 @@ public sealed class BlockingTests : ShardTestKit
         Assert.Equal(Enumerable.Range(0, 9).Select(i => Popped($"{i}")), await Task.WhenAll(waiters.Select(waiter => waiter.Reply)));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task One_push_wakes_one_of_ten_thousand_waiters()
     {
         using var shards = Start();
@@ -74,7 +74,7 @@ public sealed class BlockingTests : ShardTestKit
         Assert.Equal(Popped("b"), await cutOff.Reply);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("BLPOP", "RPUSH k high1 high2", "RPUSH later low")]
     [InlineData("BZPOPMIN", "ZADD k 1 high1 2 high2", "ZADD later 1 low")]
     public async Task A_waiter_takes_from_its_first_key_with_elements_although_another_is_ahead(string pop, string first, string second)
@@ -121,7 +121,7 @@ public sealed class BlockingTests : ShardTestKit
         }
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("BLMPOP 0 1 k LEFT COUNT #", "RPUSH k first second third")]
     [InlineData("BZMPOP 0 1 k MIN COUNT #", "ZADD k 1 first 2 second 3 third")]
     public async Task A_new_client_does_not_pass_waiters_whose_counts_need_all_elements(string pop, string push)
@@ -185,7 +185,7 @@ public sealed class BlockingTests : ShardTestKit
         Assert.Contains("entry", await waiter.Reply, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_outage_ends_no_wait_with_an_error()
     {
         using var shards = Start(writeTimeoutMillis: 700);

@@ -26,7 +26,7 @@ public sealed class BookmarkTests : ShardTestKit
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G20")]
     public async Task A_bookmark_of_another_term_is_lost_and_a_future_one_waits_for_its_record_or_its_timeout()
     {

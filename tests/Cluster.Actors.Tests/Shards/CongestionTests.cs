@@ -37,7 +37,7 @@ public sealed class CongestionTests : ShardTestKit
         Assert.Equal([3L, 2L], held.ReadyLanes().Select(lane => held.FirstReady(lane)!.Batch.Progress.SubmittedAt));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Writes_beyond_the_pending_limit_wait_instead_of_being_rejected()
     {
         using var shards = new TestShards(Sys, nodes: 1, settings: s => s with { WriteTimeout = Patience, CommitLagMax = TimeSpan.Zero });

@@ -65,7 +65,7 @@ public sealed class DirectReadTests : ShardTestKit
         Assert.Equal(1, client.AnsweredDirectly);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_leader_without_a_majority_returns_nothing_that_its_connections_have_read()
     {
         using var shards = await Start(nodes: 3);
@@ -78,7 +78,7 @@ public sealed class DirectReadTests : ShardTestKit
         Assert.Equal(0, client.AnsweredDirectly);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_lease_does_not_hide_a_write_that_was_acknowledged_before_its_commit()
     {
         using var shards = await Start(nodes: 3, ReadMode.Lease);
@@ -105,7 +105,7 @@ public sealed class DirectReadTests : ShardTestKit
     }
 
     /// <summary>Each writer sets its two keys to the next number in one record.</summary>
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1, ReadMode.Quorum)]
     [InlineData(3, ReadMode.Quorum)]
     [InlineData(3, ReadMode.Lease)]

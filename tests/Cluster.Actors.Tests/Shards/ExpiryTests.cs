@@ -8,7 +8,7 @@ public sealed class ExpiryTests : ShardTestKit
 {
     private const long Hour = 3_600_000_000;
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_expired_key_is_invisible_to_later_commands()
     {
         using var shards = new TestShards(Sys, nodes: 1);

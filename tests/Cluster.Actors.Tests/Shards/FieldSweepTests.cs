@@ -5,7 +5,7 @@ namespace Cluster.Actors.Tests.Shards;
 
 public sealed class FieldSweepTests : ShardTestKit
 {
-    [Theory, InlineData(3), InlineData(1)]
+    [Theory, Trait("Tier", "2"), InlineData(3), InlineData(1)]
     public async Task After_a_failover_or_restart_expired_fields_leave_every_replica_without_being_read(int nodes)
     {
         // On a busy machine the large writes must cause neither an election nor a timeout.

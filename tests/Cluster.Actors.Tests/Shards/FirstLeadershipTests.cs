@@ -16,7 +16,7 @@ public class FirstLeadershipTests
         Assert.Equal(0, CompiledBy(Prepared.Run));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void All_types_of_a_leader_can_be_prepared() => Assert.Null(Record.Exception(FirstLeadership.Prepare));
 
     /// <summary>Methods that this thread compiles meanwhile.</summary>

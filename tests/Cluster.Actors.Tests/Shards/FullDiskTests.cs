@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
+[Trait("Tier", "2")]
 public sealed class FullDiskTests : ShardTestKit
 {
     [Theory]

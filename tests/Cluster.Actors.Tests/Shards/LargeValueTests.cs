@@ -10,7 +10,7 @@ public sealed class LargeValueTests : ShardTestKit
 {
     private static readonly string Large = string.Concat(Enumerable.Range(0, 300_000).Select(i => $"{i:x8}"));
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_large_value_is_sent_ahead_and_its_record_travels_by_reference(bool atLeader)
@@ -35,7 +35,7 @@ public sealed class LargeValueTests : ShardTestKit
         Assert.True(references >= 2, $"{references} references");
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_large_value_is_written_even_if_the_bytes_sent_ahead_are_lost()
     {
         using var shards = new TestShards(
@@ -48,7 +48,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     /// <summary>The third replica's copy is lost; the leader cannot know.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_replica_that_lacks_a_referenced_value_gets_the_record_in_parts()
     {
         using var shards = new TestShards(
@@ -85,7 +85,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     /// <summary>The values share one block of arguments. The first record must not release it.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task All_large_values_of_a_batch_travel_by_reference()
     {
         using var shards = new TestShards(
@@ -109,7 +109,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     /// <summary>More batches wait for the election than the new leader evaluates in one turn.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_large_write_stays_after_earlier_writes_of_its_connection_at_a_new_leader()
     {
         using var shards = new TestShards(
@@ -146,7 +146,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     /// <summary>The small writes keep taking numbers of the same stream.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_large_value_is_forwarded_once_even_among_small_writes()
     {
         using var shards = new TestShards(
@@ -174,7 +174,7 @@ public sealed class LargeValueTests : ShardTestKit
     }
 
     /// <summary>A flushed record leaves the log's buffer.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_large_record_is_not_read_again_for_each_part()
     {
         using var shards = new TestShards(

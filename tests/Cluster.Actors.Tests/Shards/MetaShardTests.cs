@@ -38,7 +38,7 @@ public sealed class MetaShardTests : ShardTestKit
         Assert.Equal(TopologyProposal.NotLeader, ExpectMsg<TopologyProposed>(Patience).Outcome);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_isolated_leader_does_not_confirm_its_leadership()
     {
         using var shards =

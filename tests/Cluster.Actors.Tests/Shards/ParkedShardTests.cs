@@ -87,7 +87,7 @@ public sealed class ParkedShardTests : ShardTestKit
         await UntilHolds(() => Assert.Contains(shards.Nodes, n => n != leader && n.Cell.State == ShardState.Leading));
     }
 
-    [Theory, InlineData(true), InlineData(false)]
+    [Theory, Trait("Tier", "2"), InlineData(true), InlineData(false)]
     public async Task A_message_about_repairs_or_waiters_does_not_prevent_a_parked_shards_failover(bool isRepair)
     {
         using var shards = Idle(out var parking);

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>A connection's commands take effect in order, even if they wait for the disk and the leader changes.</summary>
 public sealed class PipelineOrderTests : ShardTestKit
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G25")]
     public async Task Pipelines_match_the_model_across_transfers_and_nothing_is_rejected()
     {
@@ -16,7 +16,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         await RunModel(shards.Nodes[0], mayBeRefused: false, changes: 18, round => MoveLeader(shards.Nodes[round % 3]));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G18")]
     public async Task Pipelines_match_the_model_across_failovers()
     {
@@ -58,7 +58,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         Assert.All(await replies, reply => Assert.Equal(("<key1><key2>", "2"), (PipelineModel.KeysOf(reply[0]), reply[1])));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G18")]
     public async Task A_read_never_sees_a_later_write_whose_batch_waited_for_the_disk()
     {
@@ -115,7 +115,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         Assert.Equal(["OK", "100"], await write);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(CommandKind.Get)]
     [InlineData(CommandKind.GetDelete)]
     [Trait("Guarantee", "G25")]
@@ -142,7 +142,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         Assert.Equal(["old", "OK", "100"], await replies);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(0, 1)]
     [InlineData(1, 0)]
     [InlineData(1, 2)]

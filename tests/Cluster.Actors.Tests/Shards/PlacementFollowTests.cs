@@ -96,7 +96,7 @@ public sealed class PlacementFollowTests : ShardTestKit
         await Until(() => shards.Leader == leaving);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_node_without_a_replica_bounds_its_queue_while_no_leader_exists()
     {
         const int waiting = 16;

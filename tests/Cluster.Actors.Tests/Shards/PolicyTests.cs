@@ -82,7 +82,7 @@ public sealed class PolicyTests : ShardTestKit
         await client.SetUntilAcknowledged(0, "all", "2");
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G15")]
     public async Task A_write_that_needs_an_unreachable_region_is_rejected()
     {

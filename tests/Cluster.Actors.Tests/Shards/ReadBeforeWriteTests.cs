@@ -121,7 +121,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         Assert.Equal("100", await client.GetUntilAnswered(0, "n0"));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1)]
     [InlineData(2)]
     public async Task A_read_whose_value_was_merged_meanwhile_never_shows_a_later_write_of_its_connection(int nodes)

@@ -18,7 +18,7 @@ public sealed class RepeatedWriteTests : ShardTestKit
         return cases;
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [MemberData(nameof(PoliciesAndCauses))]
     [Trait("Guarantee", "G12")]
     public async Task A_repeated_write_is_answered_only_when_its_policy_is_met(string policy, string cause)

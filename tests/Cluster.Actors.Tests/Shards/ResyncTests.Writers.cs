@@ -9,7 +9,7 @@ namespace Cluster.Actors.Tests.Shards;
 // What copies cost the writers of a shard, and which copy a replica is given.
 public sealed partial class ResyncTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Writes_are_throttled_during_a_slow_resync_and_released_after_it()
     {
         using var shards = WithShortLog(settings => settings with { ThrottledWritersBytesPerSecond = 16 });

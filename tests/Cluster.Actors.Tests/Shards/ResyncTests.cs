@@ -33,7 +33,7 @@ public sealed partial class ResyncTests : ShardTestKit
         await Until(() => shards.Nodes.All(n => n.Cell.SnapshotsSent == 0));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G20")]
     public async Task Until_a_snapshot_has_come_the_old_data_is_served_and_marked_as_stale()
     {
@@ -86,7 +86,7 @@ public sealed partial class ResyncTests : ShardTestKit
         await ServesAll(shards, away);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_former_leader_releases_its_snapshot_once_the_receiver_follows_the_new_one()
     {
         using var shards = WithShortLog();
@@ -136,7 +136,7 @@ public sealed partial class ResyncTests : ShardTestKit
         await Until(() => poisoned.Cell.State is ShardState.Replicating or ShardState.Leading);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_replica_whose_data_is_lost_or_damaged_comes_back_under_a_new_incarnation_and_votes_again(bool damaged)
@@ -240,7 +240,7 @@ public sealed partial class ResyncTests : ShardTestKit
         return shards.Nodes.First(n => n != leader);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_replica_with_lost_data_resyncs_despite_a_transient_disk_failure()
     {
         using var shards = WithShortLog();

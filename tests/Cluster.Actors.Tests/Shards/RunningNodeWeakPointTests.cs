@@ -7,7 +7,7 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>Recovery steps that must run automatically in a node, on real files.</summary>
 public sealed class RunningNodeWeakPointTests : ShardTestKit
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G20"), Trait("Guarantee", "G22"), Trait("Guarantee", "G32")]
     public async Task Election_and_truncation_happen_without_an_operator()
     {

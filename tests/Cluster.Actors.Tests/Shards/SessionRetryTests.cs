@@ -166,7 +166,7 @@ public sealed class SessionRetryTests : ShardTestKit
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_read_that_waited_for_the_disk_never_sees_a_later_write_after_a_failover()
     {
         using var shards = await WithColdValues();
@@ -189,7 +189,7 @@ public sealed class SessionRetryTests : ShardTestKit
         Assert.Equal("OK", await write);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
     public async Task A_write_that_waited_for_the_disk_keeps_its_place_across_a_failover()
     {
@@ -214,7 +214,7 @@ public sealed class SessionRetryTests : ShardTestKit
         Assert.Equal("12", await survivor.GetUntilAnswered(0, "list"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
     public async Task A_write_queued_at_a_paused_leader_is_never_applied_after_later_ones()
     {

@@ -51,7 +51,7 @@ public sealed class SlotTests : ShardTestKit
         Assert.NotEqual(SlotVerdict.Done, (await unknown).Verdict);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G39")]
     public async Task A_slot_holds_the_log_across_leaders_until_it_advances()
     {

@@ -7,6 +7,7 @@ using Xunit;
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>A snapshot that is complete at a moment when the replica cannot install it.</summary>
+[Trait("Tier", "2")]
 public sealed class SnapshotOfferTests : ShardTestKit
 {
     private volatile bool _hearsLongLog;

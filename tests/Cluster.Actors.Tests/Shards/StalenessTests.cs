@@ -63,7 +63,7 @@ public sealed class StalenessTests : ShardTestKit
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G21")]
     public async Task A_new_leader_makes_no_replica_fresh_before_it_commits_in_its_term()
     {

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
 
+[Trait("Tier", "2")]
 public sealed class TimeRecordTests : ShardTestKit
 {
     [Theory, InlineData(1), InlineData(3)]

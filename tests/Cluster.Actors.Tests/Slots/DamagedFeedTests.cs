@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Cluster.Actors.Tests.Slots;
 
+[Trait("Tier", "2")]
 public sealed class DamagedFeedTests : ShardTestKit
 {
     [Theory]

@@ -24,7 +24,7 @@ public sealed class SlotEnforcementTests : ShardTestKit
         Assert.Equal(SlotInvalidation.HorizonRecords, Feed(node).Invalidation);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Without_the_order_a_slot_stays_and_a_late_order_is_checked_again()
     {
         using var shards = new TestShards(Sys, nodes: 1);
@@ -42,7 +42,7 @@ public sealed class SlotEnforcementTests : ShardTestKit
         Assert.True(Feed(node).IsValid);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_idle_slot_is_invalidated_on_a_parked_shard()
     {
         using var shards = new TestShards(Sys, nodes: 1, s => s with { ParkAfter = TimeSpan.FromMilliseconds(50) }, parking: true);

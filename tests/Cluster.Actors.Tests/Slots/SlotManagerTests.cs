@@ -72,7 +72,7 @@ public sealed class SlotManagerTests : IDisposable
         });
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Platform", "Linux")]
     public void A_journal_behind_a_broken_link_is_reported_and_read_once_it_is_back()
     {

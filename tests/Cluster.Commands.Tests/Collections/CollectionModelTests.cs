@@ -34,7 +34,7 @@ public class CollectionModelTests
         Assert.Equal(0, keys.Count);
     }
 
-    [Theory, MemberData(nameof(Seeds))]
+    [Theory, Trait("Tier", "2"), MemberData(nameof(Seeds))]
     public void A_tree_by_key_matches_a_sorted_list_and_leaves_no_page_behind(int seed)
     {
         var (keys, random) = (new TestKeys(seed), new Random(seed));
@@ -58,7 +58,7 @@ public class CollectionModelTests
         Assert.Equal(0, keys.Count);
     }
 
-    [Theory, MemberData(nameof(Seeds))]
+    [Theory, Trait("Tier", "2"), MemberData(nameof(Seeds))]
     public void A_tree_by_rank_matches_a_list_and_leaves_no_page_behind(int seed)
     {
         var (keys, random) = (new TestKeys(seed), new Random(seed));

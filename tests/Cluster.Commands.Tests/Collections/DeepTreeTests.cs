@@ -4,6 +4,7 @@ using static Cluster.Commands.Tests.TestKeys;
 namespace Cluster.Commands.Tests;
 
 /// <summary>A tree with several levels of branches, against a sorted list.</summary>
+[Trait("Tier", "2")]
 public class DeepTreeTests
 {
     private const int Steps = 60_000;

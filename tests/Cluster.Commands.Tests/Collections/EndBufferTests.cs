@@ -51,7 +51,7 @@ public class EndBufferTests
         };
     });
 
-    [Theory, MemberData(nameof(Pushes))]
+    [Theory, Trait("Tier", "2"), MemberData(nameof(Pushes))]
     public void An_end_buffer_writes_fewer_bytes_and_needs_hardly_more_pages(string push)
     {
         var (buffered, plain) = (new TestKeys(), WithoutBuffers());
@@ -94,7 +94,7 @@ public class EndBufferTests
     private static void Compare(int seed, Func<Random, int, string> next)
     {
         var (buffered, plain, random) = (new TestKeys(), WithoutBuffers(), new Random(seed));
-        for (int step = 1; step < 12_000; step++)
+        for (int step = 1; step < Loops.Of(12_000); step++)
         {
             string command = next(random, step);
             Assert.Equal((command, plain.Run(command)), (command, buffered.Run(command)));

@@ -1,4 +1,3 @@
-using Cluster.TestSupport;
 using static Cluster.Commands.Tests.TestKeys;
 
 namespace Cluster.Commands.Tests;
@@ -12,7 +11,7 @@ public class PageSearchTests
         var (keys, random) = (new TestKeys(), new Random(1));
         var collection = keys.Keyspace.Open("key"u8, KeyType.SortedSet)!;
         var model = new SortedList<string, string>(StringComparer.Ordinal);
-        for (int step = 0; step < 20_000; step++)
+        for (int step = 0; step < Loops.Of(20_000); step++)
         {
             string key = new(random.GetItems<char>("\0\0\0\0\0\u0001\u00ff", random.Next(50) == 0 ? 130 : random.Next(20)));
             bool isNew = model.TryAdd(key, key);

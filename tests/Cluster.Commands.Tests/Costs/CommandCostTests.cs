@@ -16,7 +16,7 @@ public sealed class CommandCostTests
         Assert.Empty(names.Select(command => command.Name).Except(CostSamples.All.Select(sample => sample.Command.Split(' ')[0])));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void No_command_grows_faster_than_Redis_documents() => Assert.All(CostSamples.All, sample =>
     {
         var (small, large) = (Measure(Small, sample.Command, Usual), Measure(Large, sample.Command, 10 * Usual));

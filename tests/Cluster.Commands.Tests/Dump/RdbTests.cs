@@ -1,5 +1,3 @@
-using Cluster.TestSupport;
-
 namespace Cluster.Commands.Tests.Dump;
 
 public class RdbTests

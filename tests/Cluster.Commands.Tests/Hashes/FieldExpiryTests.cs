@@ -111,7 +111,7 @@ public sealed class FieldExpiryTests
     {
         var (random, model) = (new Random(seed), new Dictionary<string, long> { ["stays"] = long.MaxValue });
         _keys.Run("HDEL h goes");
-        for (int step = 0; step < 3000; step++)
+        for (int step = 0; step < Loops.Of(3000); step++)
         {
             var (field, seconds, kind) = ($"field-{random.Next(names)}", random.Next(1, 9), random.Next(100));
             long at = _keys.TimeOfDay + seconds * Second;

@@ -11,7 +11,7 @@ public sealed unsafe class LuaAllocatorTests
         var allocator = new LuaAllocator();
         var blocks = new (nint Address, byte[] Bytes)[8192];
         Array.Fill(blocks, (0, []));
-        for (int step = 0; step < 200_000; step++)
+        for (int step = 0; step < Loops.Of(200_000); step++)
         {
             // Now and then all are freed, which is more than it keeps.
             bool freesAll = step / blocks.Length % 6 == 5;

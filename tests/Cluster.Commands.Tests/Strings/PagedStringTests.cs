@@ -11,7 +11,7 @@ public sealed class PagedStringTests
         bool hasPages = true;
         var paged = new TestKeys { Keyspace = { StringPageBits = pageBits, PagesStrings = () => hasPages } };
         var whole = Whole();
-        for (int step = 0; step < 6000; step++)
+        for (int step = 0; step < Loops.Of(6000); step++)
         {
             hasPages = random.Next(20) > 0;
             string command = NextCommand(random, 48 << pageBits);
@@ -31,7 +31,7 @@ public sealed class PagedStringTests
     {
         var (keys, random) = (new TestKeys { Keyspace = { StringPageBits = 3 } }, new Random(5));
         byte[] model = [];
-        for (int step = 0; step < 3000; step++)
+        for (int step = 0; step < Loops.Of(3000); step++)
         {
             if (step % 100 == 0) keys.Run("SET", "k", Text(model = Bytes(Letters(random, 400))));
             var (offset, text) = (random.Next(model.Length + 30), Letters(random, 40));

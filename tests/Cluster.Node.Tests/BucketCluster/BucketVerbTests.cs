@@ -83,7 +83,7 @@ public sealed class BucketVerbTests : IDisposable
         Assert.Equal(2, await import);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_import_whose_reply_is_lost_names_the_lines_in_doubt()
     {
         using var server = new TcpListener(IPAddress.Loopback, 0);

@@ -15,7 +15,7 @@ public sealed class ReshardVerbTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_move_is_previewed_joined_cancelled_with_its_reason_and_then_made()
     {
         using var node = NodeProcess.StartNode(_folder.Path, "cluster.shards=1");
@@ -40,7 +40,7 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Equal(":500", await client.CallAsync("DBSIZE"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_verb_follows_its_move_through_another_node_when_its_own_dies()
     {
         using var first = NodeProcess.StartNode(Path.Combine(_folder.Path, "1"), "cluster.shards=1", "cluster.replicas=1");
@@ -59,7 +59,7 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.StartsWith("move 1 was cancelled", await lines.ReadAllAsync().LastAsync());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Retired_shards_are_dropped_also_after_a_restart()
     {
         using (var before = NodeProcess.StartNode(_folder.Path))
@@ -82,7 +82,7 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Contains("shard 0 does not serve", await RunAsync(2, ready.Resp, "--split 0"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_move_that_does_not_fit_on_the_disk_is_refused()
     {
         using var node = NodeProcess.StartNode(_folder.Path, "cluster.free-bytes-high=900000GiB");

@@ -109,7 +109,7 @@ public class AwkwardSettingTests
     public void A_tilde_that_no_shell_expanded_gets_a_warning() =>
         Assert.Contains(Load("cluster.data-dir=~/data").Warnings, warning => warning.StartsWith("cluster.data-dir names a folder '~'"));
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("efd4fd4")]
     [InlineData("fb15458")]
     public async Task A_node_runs_on_all_settings_of_a_release(string release)
@@ -134,7 +134,7 @@ public class AwkwardSettingTests
         Assert.DoesNotContain("   at ", node.Errors);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_logged_configuration_holds_no_credential()
     {
         using var folder = new TemporaryFolder();

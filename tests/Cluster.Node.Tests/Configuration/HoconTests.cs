@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Cluster.Node.Configuration;
 using Cluster.Node.Configuration.Hocon;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;
@@ -99,7 +100,7 @@ public class HoconTests
         string[] tokens = ["a", "b=", "a.", "=", "{", "}", "[", "]", ",", "\n", " ", "\"", "\"\"\"", "\\", "\\u", "${", "${b}", "#", "\0"];
         tokens = [.. tokens, "${?b}", "${?a.b}", "include "];
         var random = new Random(1);
-        for (int i = 0; i < 5000; i++)
+        for (int i = 0; i < Loops.Of(5000); i++)
         {
             string text = "a=" + string.Concat(random.GetItems(tokens, random.Next(10)));
             var error = Record.Exception(() => Show(HoconParser.Parse(text).Root));

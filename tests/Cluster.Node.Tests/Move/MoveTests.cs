@@ -24,7 +24,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
 
     private string Exported => Path.Combine(_folder.Path, "out.rdb");
 
-    [Theory, InlineData("valkey-9"), InlineData("redis-8")]
+    [Theory, Trait("Tier", "2"), InlineData("valkey-9"), InlineData("redis-8")]
     public async Task An_export_imports_with_equal_content_and_replaces_keys_only_on_request(string format)
     {
         // The values of `wide` lie in one bucket, but not in one part.
@@ -92,7 +92,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         await ImportAsync(0, "imported 1 keys", Exported);
     }
 
-    [Theory, InlineData(1), InlineData(2)]
+    [Theory, Trait("Tier", "2"), InlineData(1), InlineData(2)]
     public async Task Commands_across_shards_take_effect_once_wherever_their_importers_stop(int seed)
     {
         // Database 1 is whole, and so acts as the source. That sends only what has changed something.
@@ -156,7 +156,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         await ImportAsync(0, "imported", AppendOnlyFile("INCR a"));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("BITOP NAND d a", "an option of the command BITOP"), InlineData("SET d 1 SOON", "an option of the command SET")]
     [InlineData("ZUNIONSTORE d 1 z AGGREGATE MEAN", "an option"), InlineData("SORT l BY w* STORE d", "--db 0:1")]
     [InlineData("PEXPIREAT a 5 SOON", "an option"), InlineData("SORT l GET {*} STORE d", "--db 0:1")]

@@ -13,7 +13,7 @@ public sealed class GoldenFolderTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Slot_limits_and_history_of_version_1_survive_new_events_and_a_new_snapshot()
     {
         string data = Extract("folder-slots-v1", "node");
@@ -49,7 +49,7 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal(payload, record.Encode());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_folder_with_clock_records_opens_and_its_named_write_stays_ended()
     {
         using var node = NodeProcess.StartNode(Extract("folder-clock-leap", "node"));
@@ -61,7 +61,7 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal("2", await client.CallAsync("GET {n}b"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_archive_with_clock_records_restores_to_a_moment_before_the_leap()
     {
         string to = Path.Combine(_folder.Path, "restored");
@@ -75,6 +75,7 @@ public sealed class GoldenFolderTests : IDisposable
     }
 
     [Theory, InlineData("collection-v1"), InlineData("collection-v2"), InlineData("collection-v3"), InlineData("collection-fields-v1")]
+    [Trait("Tier", "2")]
     public async Task Collections_scripts_and_functions_read_as_they_were_written(string fixture)
     {
         using var node = NodeProcess.StartNode(Extract(fixture, "node"));

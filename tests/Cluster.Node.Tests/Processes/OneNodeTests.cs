@@ -7,7 +7,7 @@ namespace Cluster.Node.Tests.Processes;
 
 public class OneNodeTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task What_was_acknowledged_is_there_after_kill_9()
     {
         using var folder = new TemporaryFolder();
@@ -30,7 +30,7 @@ public class OneNodeTests
             if (i != 7) Assert.Equal($"value{i}", await reader.CallAsync($"GET key{i}"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Another_shard_count_for_an_existing_folder_gives_a_warning()
     {
         using var folder = new TemporaryFolder();
@@ -79,7 +79,7 @@ public class OneNodeTests
         Assert.Equal($"cluster: data folder {folder.Path} is in use by process {node.Id}\n", second.Errors);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("cluster.resp.port")]
     [InlineData("cluster.http.port")]
     [InlineData("akka.remote.dot-netty.tcp.port")]
@@ -95,7 +95,7 @@ public class OneNodeTests
         Assert.Equal($"cluster: {key}: 127.0.0.1:{port} is in use by another program\n", node.Errors);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_second_node_cannot_share_the_remoting_port()
     {
         using var folder = new TemporaryFolder();
@@ -107,7 +107,7 @@ public class OneNodeTests
         Assert.Equal($"cluster: akka.remote.dot-netty.tcp.port: {address} is in use by another program\n", second.Errors);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task The_nodes_of_a_local_cluster_end_when_it_is_killed()
     {
         using var folder = new TemporaryFolder();
@@ -126,7 +126,7 @@ public class OneNodeTests
         Assert.Null(await client.LineAsync());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Platform", "Linux")]
     public async Task A_local_cluster_stops_its_nodes_on_SIGTERM()
     {
@@ -142,7 +142,7 @@ public class OneNodeTests
         Assert.Contains("node-1 | ", cluster.Errors);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Platform", "Linux")]
     public async Task A_node_of_a_local_cluster_stops_cleanly_when_terminal_and_parent_both_signal()
     {

@@ -5,7 +5,7 @@ namespace Cluster.Node.Tests.Processes;
 [Trait("Platform", "Linux")]
 public sealed class PlatformFormTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_folder_moves_between_the_forms_after_a_kill_and_only_the_Linux_form_binds_its_calls()
     {
         using TemporaryFolder data = new(), traces = new();

@@ -60,7 +60,7 @@ public class ProcessLimitTests
     public void Connections_leave_file_descriptors_for_storage(int descriptors, int clients, int http) =>
         Assert.Equal(new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, shards: 3, descriptors));
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_read_without_memory_is_refused_and_the_shard_continues()
     {
         using var folder = new TemporaryFolder();
@@ -78,7 +78,7 @@ public class ProcessLimitTests
         Assert.Equal(":4000000", await client.CallAsync("STRLEN k"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Stalled_readers_of_large_changes_give_way_to_one_that_reads()
     {
         using var folder = new TemporaryFolder();

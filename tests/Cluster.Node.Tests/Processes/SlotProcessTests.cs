@@ -5,6 +5,7 @@ using Xunit;
 namespace Cluster.Node.Tests.Processes;
 
 /// <summary>Replication slots and changes of a node as an operator and a reader see them: command line, HTTP, restart.</summary>
+[Trait("Tier", "2")]
 public class SlotProcessTests
 {
     [Fact]

@@ -22,7 +22,7 @@ public sealed class ReshardedImportTests : IAsyncLifetime
         return _node.DisposeAsync();
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_import_routes_by_uneven_ranges_and_separate_databases()
     {
         await ReshardAsync(0, "", "--split", "0");
@@ -50,7 +50,7 @@ public sealed class ReshardedImportTests : IAsyncLifetime
         await ReshardAsync(0, "", "2");
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task An_unfinished_import_cancels_a_move_until_it_is_finished()
     {
         await ImportAsync(1, "WRONGTYPE", "SET a 1 PXAT 5", "SET b 1", "LPUSH b x");

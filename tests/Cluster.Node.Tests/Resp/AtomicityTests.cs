@@ -79,7 +79,7 @@ public sealed class AtomicityTests : NodeClients
         Assert.StartsWith(expected, (await WordsAsync(reader))[0]);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task DEL_of_more_keys_than_a_transaction_holds_deletes_them_all()
     {
         string[] keys = [.. Enumerable.Range(0, 4 * 65_536 + 1).Select(i => $"k{i}")];

@@ -76,7 +76,7 @@ public class ClientLimitTests
         Assert.Equal("+PONG", await small.ReplyAsync());
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1)]
     [InlineData(50)]
     public async Task A_burst_of_large_commands_takes_turns_and_closes_no_client(int keys)

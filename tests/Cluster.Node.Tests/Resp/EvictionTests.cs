@@ -100,7 +100,7 @@ public sealed class EvictionTests() : NodeClients(new MemoryBudget(new MemoryPla
         Assert.Equal(before, await InfoAsync("used_memory"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_full_key_directory_evicts_without_a_bound()
     {
         await SendAsync("CONFIG SET maxmemory-policy allkeys-lfu");

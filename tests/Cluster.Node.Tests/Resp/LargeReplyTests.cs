@@ -7,7 +7,7 @@ namespace Cluster.Node.Tests.Resp;
 
 public class LargeReplyTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1, 1 << 20)]
     [InlineData(2, 64 << 20)]
     public async Task Random_pipelines_with_large_replies_match_a_sequential_model(int seed, int bufferBytes)

@@ -279,7 +279,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(2, node.SetAside.Length);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Compaction_bounds_the_log_while_a_reader_keeps_its_state()
     {
         const string digest = "SELECT hex(substr(v, 1, 8)) || hex(substr(v, -8)) FROM t";

@@ -62,7 +62,7 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         Assert.Equal(BucketError.ChangeGap, gap.Error);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Documents_expire_without_a_request_on_a_node_that_has_no_copy()
     {
         using var folder = new Folder();

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Cluster.Scenarios.Buckets;
 
+[Trait("Tier", "2")]
 public class BucketHttpScenarios
 {
     private const string Insert = "{'command':'insert','documents':[{'_id':9}]}";

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Buckets;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public class BucketRetryScenarios(ITestOutputHelper output)
 {
     private const string Increment = """{"$inc": {"n": 1}}""";

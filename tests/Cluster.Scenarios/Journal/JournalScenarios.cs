@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Journal;
 
 /// <summary>examples/bank: remembered entities, and a projection in a singleton, on the nodes inside its own instances.</summary>
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Collection(nameof(Alone))]
 public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
 {
     private readonly Folder _folder = new();

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Resharding;
 
 /// <summary>What clients see of moves on three healthy nodes that start with one shard.</summary>
-[Collection(nameof(Alone))]
+[Trait("Tier", "2"), Collection(nameof(Alone))]
 public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
     private static readonly string[] Names = [.. Enumerable.Range(0, 500).Select(i => $"key:{i}")];

@@ -11,7 +11,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Resharding;
 
 /// <summary>A cluster of the previous release (CLUSTER_OTHER_PROGRAM) is upgraded, grows and shrinks.</summary>
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Collection(nameof(Alone))]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly int Megabytes = Scale.Long ? 2_000 : 3;

@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class EntityFrameworkScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly int Kills = Scale.Long ? 30 : 2;

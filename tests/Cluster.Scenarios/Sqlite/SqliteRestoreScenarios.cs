@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Values = "SELECT group_concat(v) FROM (SELECT v FROM t ORDER BY v)";

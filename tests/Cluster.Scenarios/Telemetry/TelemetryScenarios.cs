@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Cluster.Scenarios.Telemetry;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "3")]
 public sealed class TelemetryScenarios : IDisposable
 {
     private readonly Folder _folder = new();

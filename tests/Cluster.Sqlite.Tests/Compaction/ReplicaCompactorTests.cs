@@ -13,7 +13,7 @@ public sealed class ReplicaCompactorTests : IDisposable
 
     public void Dispose() => _replica.Dispose();
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -42,7 +42,7 @@ public sealed class ReplicaCompactorTests : IDisposable
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_backlog_of_many_files_becomes_one_file()
     {
         await _history.WriteAsync(_replica.Store, 1);

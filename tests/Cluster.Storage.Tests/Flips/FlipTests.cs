@@ -37,6 +37,7 @@ public sealed class FlipTests(ITestOutputHelper output)
         foreach (var (what, count) in table)
             output.WriteLine(FormattableString.Invariant($"{count,12:N0}  {what}"));
         Assert.Empty(missed);
+        if (!Loops.AreFull) return;
         foreach (var verdict in Enum.GetValues<FlipVerdict>().Where(static verdict => verdict != FlipVerdict.Silent))
             Assert.Contains(table.Keys, what => what.EndsWith(verdict.ToString(), StringComparison.Ordinal));
     }

@@ -21,7 +21,7 @@ public sealed class KeyExpiryTests
     public void Keys_with_the_same_low_hash_bits_keep_their_own_expiry_times() =>
         Programs.Check(50, 800, static program => RunAgainstModel(program, new WeakHasher(0xffff_ffff_0000_0003, ulong.MaxValue)));
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(Order.Ascending)]
     [InlineData(Order.Descending)]
     [InlineData(Order.Random)]

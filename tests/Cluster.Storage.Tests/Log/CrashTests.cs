@@ -43,7 +43,7 @@ public sealed class CrashTests
                 seen.UnionWith(RunSeed(seed, 80, point).PointsSeen);
         }
 
-        Assert.Equal(Points.Order(), seen.Order());
+        if (Loops.AreFull) Assert.Equal(Points.Order(), seen.Order());
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class CrashTests
                 seen.UnionWith(RunSeed(seed, 80, point, failSyncs: true).PointsSeen);
         }
 
-        Assert.Equal(Points.Concat(PointsAfterFailures).Order(), seen.Order());
+        if (Loops.AreFull) Assert.Equal(Points.Concat(PointsAfterFailures).Order(), seen.Order());
     }
 
     [Fact]

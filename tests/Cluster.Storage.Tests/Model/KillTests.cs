@@ -44,6 +44,7 @@ public sealed class KillTests(ITestOutputHelper output) : IDisposable
 
         output.WriteLine($"kills: {kills:N0}, {whileOpening} before the first record, {atPoints} at crash points, "
             + $"{_known} records in the end, {_merged} of them merged, {clock.Elapsed.TotalSeconds:N1} s");
+        if (!Loops.AreFull) return;
         Assert.True(_merged > Lsn.None, "nothing was merged");
         Assert.True(reportedInAll > 0, "no process came to write anything");
     }

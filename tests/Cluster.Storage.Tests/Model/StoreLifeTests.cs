@@ -78,8 +78,9 @@ public sealed class StoreLifeTests(ITestOutputHelper output)
         foreach (var line in total.Lines)
             output.WriteLine(line);
         Assert.All(failures, static failure => Assert.True(failure is null, failure));
-        Assert.Empty(Points.Except(total.Points));
         Assert.Empty(total.Points.Except(Points));
+        if (!Loops.AreFull) return;
+        Assert.Empty(Points.Except(total.Points));
         Assert.Empty(total.Missing(MustHappen));
     }
 

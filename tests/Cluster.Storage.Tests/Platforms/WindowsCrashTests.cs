@@ -14,7 +14,7 @@ namespace Cluster.Storage.Tests.Platforms;
 /// <summary>The crash tests again, on the portable layer over a disk with Windows's rules.</summary>
 public sealed class WindowsCrashTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void A_log_loses_nothing_acknowledged() => WindowsRules.Run(() =>
     {
         var tests = new CrashTests();

@@ -9,7 +9,7 @@ namespace Cluster.Storage.Tests.Repair;
 /// <summary>Damaged state files combined with an interrupted recovery. No segment is damaged, so no record may be lost.</summary>
 public sealed class InterruptedRepairTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]

@@ -33,6 +33,7 @@ public sealed class StoreSessionTests
             cut += life.Truncations;
         }
 
+        if (!Loops.AreFull) return;
         Assert.True(evicted > 5 && merged > 5 && hinted > 5 && cut > 5, $"evicted {evicted}, merged {merged}, hinted {hinted}, cut {cut}");
     }
 

@@ -6,6 +6,7 @@ using Xunit;
 namespace Cluster.Storage.Tests.Snapshots;
 
 /// <summary>Real threads send snapshots while the owner appends, commits, flushes all keys and merges, on a real disk.</summary>
+[Trait("Tier", "2")]
 public sealed class SnapshotConcurrencyTests : ILogListener, IDisposable
 {
     private const int Keys = 500;

@@ -67,7 +67,7 @@ public sealed class CostlyCommandTests : PartTestKit
         Assert.Equal(["deferred"], Replies);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void A_command_that_multiplies_a_value_is_stopped_before_it_has_built_its_result()
     {
         Parts.Executor.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));

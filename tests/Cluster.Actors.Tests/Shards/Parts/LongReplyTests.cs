@@ -97,7 +97,7 @@ public sealed class LongReplyTests : PartTestKit
         Assert.False(Store.MayHavePages);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void A_shard_that_goes_round_the_ring_between_sweeps_deletes_old_replies_and_keeps_new_ones()
     {
         Action<CommandBatch> pop = b => AddCall(b, "rpop", "queue");

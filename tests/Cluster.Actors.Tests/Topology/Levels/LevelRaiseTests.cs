@@ -93,6 +93,6 @@ public sealed class LevelRaiseTests
             refusals += life.Refusals;
         }
 
-        Assert.True(raises > 200 && refusals > 50, $"{raises} raises, {refusals} refusals");
+        if (Loops.AreFull) Assert.True(raises > 200 && refusals > 50, $"{raises} raises, {refusals} refusals");
     }
 }

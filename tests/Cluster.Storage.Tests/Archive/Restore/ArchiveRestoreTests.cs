@@ -11,7 +11,7 @@ public sealed class ArchiveRestoreTests
 {
     private const ArchiveEncoding Both = ArchiveEncoding.Lz4 | ArchiveEncoding.Age;
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(ArchiveEncoding.Plain, 1)]
     [InlineData(Both, 2)]
     [Trait("Guarantee", "G41")]
@@ -139,7 +139,7 @@ public sealed class ArchiveRestoreTests
     }
 
     /// <summary>Crashes at every point that a restore passes.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G42")]
     public async Task A_crashed_restore_blocks_node_startup_and_can_be_resumed()
     {
@@ -195,7 +195,7 @@ public sealed class ArchiveRestoreTests
         Assert.Equal(model, archive.Restored(await ArchiveRestore.RunAsync(options, RestoreRequest.Latest), "half"));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("delete")]
     [InlineData("flip")]
     [InlineData("truncate")]

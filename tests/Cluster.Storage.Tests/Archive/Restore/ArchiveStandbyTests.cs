@@ -7,7 +7,7 @@ namespace Cluster.Storage.Tests.Archive.Restore;
 
 public sealed class ArchiveStandbyTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1)]
     [InlineData(2)]
     [Trait("Guarantee", "G43")]
@@ -77,7 +77,7 @@ public sealed class ArchiveStandbyTests
         Assert.Equal("0 a=2\n0 b=2\n", archive.Restored(new RestoreReport(cluster, [new(0, default)], [], 0), "standby"));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_standby_interrupted_at_any_step_opens_with_all_that_it_had(bool followsAgain)

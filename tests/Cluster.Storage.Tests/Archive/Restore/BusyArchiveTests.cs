@@ -31,7 +31,7 @@ public sealed class BusyArchiveTests
         Assert.Equal(2, changes.Count);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("list")]
     [InlineData("open")]
     [Trait("Guarantee", "G41")]

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Restore;
 
+[Trait("Tier", "2")]
 public sealed class MissingObjectTests
 {
     /// <summary>Every single object, and every combination of whole shards, the leases and the cluster's object.</summary>

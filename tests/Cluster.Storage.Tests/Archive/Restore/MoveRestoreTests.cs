@@ -13,7 +13,7 @@ namespace Cluster.Storage.Tests.Archive.Restore;
 
 public sealed class MoveRestoreTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G41")]
     public async Task A_restore_to_each_step_of_a_split_a_cancelled_move_and_a_join_has_every_key_once()
     {

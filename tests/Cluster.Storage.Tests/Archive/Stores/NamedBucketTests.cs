@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Storage.Tests.Archive.Stores;
 
 /// <summary>Runs against the empty bucket that CLUSTER_TEST_BUCKET names, and empties it again. The default is an imitation.</summary>
+[Trait("Tier", "2")]
 public sealed class NamedBucketTests(ITestOutputHelper output) : ObjectStoreConformance
 {
     private const int PartBytes = 5 << 20;

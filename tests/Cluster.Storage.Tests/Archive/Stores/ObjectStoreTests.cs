@@ -69,7 +69,7 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
     }
 
     /// <summary>A running cluster deletes tails while its archive is listed.</summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_listing_tolerates_concurrent_deletions()
     {
         const int Objects = 5_000;

@@ -9,7 +9,7 @@ public sealed class S3VendorTests : ObjectStoreConformance
 {
     public static TheoryData<string> Vendors => [.. S3Vendor.All.Keys];
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [MemberData(nameof(Vendors))]
     public async Task The_probe_finds_the_protections_and_the_store_conforms(string name)
     {
@@ -61,7 +61,7 @@ public sealed class S3VendorTests : ObjectStoreConformance
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task One_write_a_second_to_a_name_is_enough_for_the_probe_and_the_lease()
     {
         using var server = new S3Imitation(new S3Vendor { WriteInterval = TimeSpan.FromSeconds(1) });

@@ -10,7 +10,7 @@ public sealed class SlowLineTests : IDisposable
 
     public void Dispose() => _server.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Transfers_on_a_shared_slow_link_complete_despite_exceeding_the_timeout()
     {
         using var line = new SlowLine(_server.Endpoint);

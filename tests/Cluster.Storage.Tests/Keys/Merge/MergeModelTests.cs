@@ -32,9 +32,9 @@ public class MergeModelTests
         foreach (var point in Points)
         {
             var crashes = 0;
-            for (var seed = 0; seed < Lives / 6; seed++)
+            for (var seed = 0; seed < Loops.Of(4); seed++)
                 crashes += new Life(seed, point).Run().Crashes;
-            Assert.True(crashes > 1, $"{point} was reached {crashes} times");
+            if (Loops.AreFull) Assert.True(crashes > 1, $"{point} was reached {crashes} times");
         }
     }
 

@@ -223,8 +223,8 @@ public sealed partial class ShardStore : IDisposable
     /// <summary>
     /// Adds committed keys that have expired at <paramref name="now"/> (µs since 1970) to <paramref name="found"/>, earliest first. Skips
     /// keys that a pending record changes or deletes. Visits up to <paramref name="max"/> keys and advances the cursor, which wraps around
-    /// at the end. The leader appends a delete for each key that <see cref="Find"/> still reports as expired: the clock alone deletes
-    /// nothing (S11). Owner only; no disk access.
+    /// at the end. The leader appends a delete for each key that <see cref="Find(ReadOnlySpan{byte})"/> still reports as expired: the clock
+    /// alone deletes nothing (S11). Owner only; no disk access.
     /// </summary>
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
         _state.NextExpired(now, max, ref cursor, found);

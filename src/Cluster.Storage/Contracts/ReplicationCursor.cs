@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Storage.Buckets;
 
 namespace Cluster.Buckets;
 
@@ -10,12 +9,7 @@ namespace Cluster.Buckets;
 /// <param name="PartPage">The id of that page.</param>
 public readonly record struct ReplicationCursor(long Generation, long Sequence, long PartSequence = 0, int PartPage = 0)
 {
-    internal CommitId Commit => new(Generation, Sequence);
-
     internal bool IsPartial => PartSequence != 0;
-
-    /// <summary>The replica has every page whose current version is not after this one.</summary>
-    internal PageVersion Through => IsPartial ? new PageVersion(PartSequence, PartPage) : PageVersion.EndOf(Sequence);
 
     internal bool IsWellFormed => PartSequence >= 0 && PartSequence <= Sequence && PartPage >= 0;
 
@@ -27,7 +21,4 @@ public readonly record struct ReplicationCursor(long Generation, long Sequence, 
             : throw new FormatException($"'{text}' is not a replication cursor; expected four numbers, such as 0-0-0-0");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Generation}-{Sequence}-{PartSequence}-{PartPage}");
-
-    internal static ReplicationCursor At(CommitId commit, PageVersion part = default) =>
-        new(commit.Generation, commit.Sequence, part.Sequence, part.Page);
 }

@@ -1,0 +1,33 @@
+using System.Runtime.CompilerServices;
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
+using Cluster.Node.Http;
+using Cluster.Node.Resp;
+using Cluster.Node.SqliteCluster;
+
+// Binaries that were built against 0.2.0 look for these types in this assembly.
+[assembly: TypeForwardedTo(typeof(AkkaLogger))]
+[assembly: TypeForwardedTo(typeof(ArchiveTarget))]
+[assembly: TypeForwardedTo(typeof(ClientLimits))]
+[assembly: TypeForwardedTo(typeof(ClientRegistry))]
+[assembly: TypeForwardedTo(typeof(ClusterSettings))]
+[assembly: TypeForwardedTo(typeof(Endpoint))]
+[assembly: TypeForwardedTo(typeof(Identity))]
+[assembly: TypeForwardedTo(typeof(KeyScope))]
+[assembly: TypeForwardedTo(typeof(LoadedSettings))]
+[assembly: TypeForwardedTo(typeof(NodeHealth))]
+[assembly: TypeForwardedTo(typeof(NodeLogSetup))]
+[assembly: TypeForwardedTo(typeof(NodeRefusedException))]
+[assembly: TypeForwardedTo(typeof(OutputLimit))]
+[assembly: TypeForwardedTo(typeof(ParseStatus))]
+[assembly: TypeForwardedTo(typeof(RespBackend))]
+[assembly: TypeForwardedTo(typeof(RespLimits))]
+[assembly: TypeForwardedTo(typeof(RespMetrics))]
+[assembly: TypeForwardedTo(typeof(RespParser))]
+[assembly: TypeForwardedTo(typeof(RespServices))]
+[assembly: TypeForwardedTo(typeof(Routing))]
+[assembly: TypeForwardedTo(typeof(SettingsException))]
+[assembly: TypeForwardedTo(typeof(SettingsLoader))]
+[assembly: TypeForwardedTo(typeof(SqliteClusterSettings))]
+[assembly: TypeForwardedTo(typeof(TlsFiles))]

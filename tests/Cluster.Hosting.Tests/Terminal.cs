@@ -51,6 +51,14 @@ internal sealed class Terminal : IDisposable
         throw new EndOfStreamException($"the shell has ended: {Errors}");
     }
 
+    /// <summary>Fails unless the command succeeds.</summary>
+    public async Task<string> OutputAsync(string command)
+    {
+        var (output, succeeded) = await RunAsync(command);
+        Xunit.Assert.True(succeeded, $"$ {command}\n{output}\nstderr:\n{Errors}");
+        return output;
+    }
+
     /// <summary>From now on ./cluster runs on .NET for Windows, and kill takes the process ids of Wine.</summary>
     public Task UseWindowsAsync(string run) => RunAsync(
         $"./cluster() {{ '{run}' '{AppContext.BaseDirectory}Cluster.Node.dll' \"$@\"; }}; "

@@ -1,0 +1,85 @@
+using System.Reflection;
+
+namespace Cluster.Hosting.Tests.Releases;
+
+/// <summary>The public types of a build's packages, read without running them.</summary>
+internal sealed class PublicApi : IDisposable
+{
+    public static readonly string[] PackagesForUsers =
+    [
+        "Cluster.Aspire", "Cluster.Buckets", "Cluster.Hosting", "Cluster.Journal", "Cluster.Journal.Embedded", "Cluster.Persistence",
+        "Cluster.Sqlite", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore",
+    ];
+
+    private const BindingFlags Declared =
+        BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;
+
+    private readonly MetadataLoadContext _context;
+
+    public PublicApi(BuiltTree tree)
+    {
+        _context = new(new PathAssemblyResolver(tree.References));
+        Types = [.. tree.Packages.SelectMany(name => _context.LoadFromAssemblyName(name).GetExportedTypes())];
+    }
+
+    public HashSet<Type> Types { get; }
+
+    public IEnumerable<Type> ForUsers => Reach(Types.Where(type => PackagesForUsers.Contains(type.Assembly.GetName().Name)));
+
+    public static string NameOf(Type type) => type.FullName!.Replace('+', '.');
+
+    /// <summary>These types, and the product's types that their signatures lead to.</summary>
+    public HashSet<Type> Reach(IEnumerable<Type> roots)
+    {
+        var reached = new HashSet<Type>();
+        for (var open = new Stack<Type>(roots); open.TryPop(out var type);)
+        {
+            Type?[] next = [type.GetElementType(), .. type.GenericTypeArguments];
+            if (type.IsConstructedGenericType) next[0] = type.GetGenericTypeDefinition();
+            else if (Types.Contains(type) && reached.Add(type))
+                next = [type.BaseType, .. type.GetInterfaces(), .. Visible(type).SelectMany(TypesOf)];
+            foreach (var other in next.OfType<Type>()) open.Push(other);
+        }
+
+        return reached;
+    }
+
+    /// <summary>Compares what ApiCompat does not, in the types that both builds have: modifiers and default arguments.</summary>
+    public IEnumerable<ApiBreak> BreaksIn(PublicApi next) => Types
+        .Join(next.Types, NameOf, NameOf, (old, now) => Offers(old).Except(Offers(now)).Concat(Demands(now).Except(Demands(old))))
+        .SelectMany(breaks => breaks);
+
+    public void Dispose() => _context.Dispose();
+
+    private static IEnumerable<ApiBreak> Offers(Type type) =>
+        Visible(type).SelectMany(TraitsOf, (member, trait) => At(member, $"is gone or no longer {trait}: {member}"));
+
+    private static IEnumerable<ApiBreak> Demands(Type type) => type.GetMembers(Declared)
+        .Where(IsRequired).Select(member => At(member, "is required"))
+        .Concat(type.GetMethods(Declared).Where(method => method.IsAbstract).Select(method => At(method, $"is abstract: {method}")));
+
+    private static IEnumerable<string> TraitsOf(MemberInfo member)
+    {
+        yield return member is MethodBase { IsStatic: true } or FieldInfo { IsStatic: true } ? "static" : "an instance member";
+        foreach (var parameter in (member as MethodBase)?.GetParameters() ?? [])
+            if (parameter.IsOptional) yield return $"declared with {parameter.Name} = {parameter.RawDefaultValue ?? "default"}";
+    }
+
+    private static ApiBreak At(MemberInfo member, string reason) =>
+        new($"{NameOf(member.DeclaringType!)}.{member.Name.Replace('.', '#')}", reason);
+
+    private static bool IsRequired(MemberInfo member) =>
+        member is not Type && member.CustomAttributes.Any(attribute => attribute.AttributeType.Name == "RequiredMemberAttribute");
+
+    /// <summary>Properties and events appear as their accessors.</summary>
+    private static IEnumerable<MemberInfo> Visible(Type type) => type.GetMembers(Declared).Where(member => member switch
+    {
+        MethodBase method => method.IsPublic || method.IsFamily || method.IsFamilyOrAssembly,
+        FieldInfo field => field.IsPublic || field.IsFamily,
+        _ => false,
+    });
+
+    private static IEnumerable<Type?> TypesOf(MemberInfo member) => member is MethodBase method
+        ? [(method as MethodInfo)?.ReturnType, .. method.GetParameters().Select(parameter => parameter.ParameterType)]
+        : [((FieldInfo)member).FieldType];
+}

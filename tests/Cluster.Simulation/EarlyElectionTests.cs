@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Simulation;
@@ -8,9 +9,10 @@ namespace Cluster.Simulation;
 /// <summary>Times are virtual. The election timeout is one second.</summary>
 public sealed class EarlyElectionTests
 {
+    /// <summary>A share needs this many seeds at any scale.</summary>
     private const int Seeds = 30;
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(3, ReadMode.Quorum, 27, Seeds)]
     [InlineData(5, ReadMode.Quorum, 20, Seeds)]
     [InlineData(3, ReadMode.Lease, 0, 0)]
@@ -23,7 +25,7 @@ public sealed class EarlyElectionTests
             foreach (var node in world.Nodes)
                 world.Loop.After(world.Random.Between(2_000, 5_000), () => node.Process?.Links?.ClosedBy(leader));
             world.Loop.After(100_000, () => replaced += world.Shards[0].Checker.Elections == 2 ? 1 : 0);
-        });
+        }, Seeds);
 
         Assert.InRange(replaced, min, max);
     }
@@ -50,9 +52,9 @@ public sealed class EarlyElectionTests
     public void A_new_shard_is_led_by_its_first_voter() => Run(3, ReadMode.Quorum, static (world, leader) =>
         Assert.Equal(world.Shards[0].Leader!.Core!.Configuration.Voters[0].Node, leader.Id));
 
-    private static void Run(int replicas, ReadMode reads, Action<SimulatedWorld, SimulatedNode> withLeader)
+    private static void Run(int replicas, ReadMode reads, Action<SimulatedWorld, SimulatedNode> withLeader, int? seeds = null)
     {
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        for (ulong seed = 1; seed <= (ulong)(seeds ?? Loops.Of(Seeds)); seed++)
         {
             using var world = new SimulatedWorld(new SimulationOptions
             {

@@ -14,6 +14,8 @@ const string Usage = """
       --seed N [--messages yes] [RUN OPTIONS]
     The first seed that finds each planted bug:
       --planted SEEDS [--bug NAME] [--report FILE]
+    New seeds for the planted bugs whose recorded ones are stale:
+      --record tests/Cluster.Simulation/Bugs/seeds.json
     Traffic and times of a large cluster:
       --nodes N [--shards 1000]
     Run options:
@@ -36,6 +38,8 @@ try
         return 0;
     }
 
+    if (arguments.TryGetValue("--record", out string? seedsPath))
+        return RecordedSeeds.Record(seedsPath, Console.Out) ? 0 : 1;
     return (arguments.ContainsKey("--seed") ? RunOne() : arguments.ContainsKey("--planted") ? Hunt() : RunMany()) ? 0 : 1;
 }
 catch (Exception invalid) when (invalid is FormatException or ArgumentException)

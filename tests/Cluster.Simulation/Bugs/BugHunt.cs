@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Simulation.Scripts;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Bugs;
@@ -45,7 +46,8 @@ internal static class BugHunt
             (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
-            (_, SeamBug.ReadAfterSeal) => options with { Reads = ReadMode.Lease },
+            (_, SeamBug.ReadAfterSeal) =>
+                options with { Reads = ReadMode.Lease, Scenario = Scenario.Scripted, Script = Script.Of(StaleRead.AfterSplit) },
             (_, SeamBug.RenameMissed) => options with { Renames = true },
             (_, SeamBug.OwnersCollide) => options with { Shards = 2 },
             (_, SeamBug.MarkersDropped) => options with { HasSmallPages = true },

@@ -13,10 +13,14 @@ internal sealed class RestChecker(SimulatedWorld world, RecordPath committed, Di
     /// <summary>A rest's time is read no earlier than the rest before it is published.</summary>
     private readonly Dictionary<Term, long> _publishedAt = [];
 
+    /// <summary>Rests whose replica has closed in the same step.</summary>
+    public int PublishedWhileClosing { get; private set; }
+
     public void Published(SimulatedReplica replica, ShardRest rest)
     {
         world.Coverage.Rests++;
         world.Coverage.RestsWhileParked += replica.Core is { Parked: true } ? 1 : 0;
+        PublishedWhileClosing += replica.Core is null ? 1 : 0;
         if (rest.Last > committed.Last.Lsn)
             world.Fail($"{replica}: rests after record {rest.Last}, which is not committed");
         if (leaders.Any(leader => leader.Key > rest.Term && leader.Value.ElectedAt < _publishedAt.GetValueOrDefault(rest.Term)))

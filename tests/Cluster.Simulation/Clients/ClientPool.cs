@@ -352,7 +352,7 @@ internal sealed class ClientPool
         }).Send();
     }
 
-    private HistoryKey NewKey(int shard, KeyWorkload workload)
+    public HistoryKey NewKey(int shard, KeyWorkload workload)
     {
         if (workload >= KeyWorkload.Queue)
         {

@@ -27,12 +27,6 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
 
     private sealed record Hit(ShardGroup Shard, SimulatedNode Node, Lsn First, Lsn Last);
 
-    /// <summary>Draws the power loss that keeps nothing unsynced. Any other could keep a repair by luck.</summary>
-    private sealed class KeepsNothing : Random
-    {
-        public override int Next(int maxValue) => 0;
-    }
-
     public bool HasStruck { get; private set; }
 
     /// <summary>Whether a folder that was hit fails the check of `cluster verify`, or would after a power loss.</summary>
@@ -81,6 +75,15 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         return [.. _hits.Where(hit => hit.Shard == shard).Select(static hit => hit.Node).Distinct()];
     }
 
+    /// <summary>Tells the checks that the file with these records is damaged.</summary>
+    public void Note(ShardGroup shard, SimulatedNode node, string path, Lsn first, Lsn last)
+    {
+        _hits.Add(new Hit(shard, node, first, last));
+        HasStruck = true;
+        _files.Add((node, path));
+        node.Disk.ForgetInterruptedSync(path);
+    }
+
     private void Strike(SimulatedReplica replica, bool isBad, SimulatedNode[] keepers)
     {
         var (shard, node, files, store) = (replica.Shard, replica.Node, replica.Node.Disk.Files, replica.Local.Store);
@@ -120,10 +123,7 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         if (from >= to || !keepers.Any(keeper => !IsHit(keeper) && (last.IsNone || Holds(keeper)))
             || (!isBad && _hits.Exists(other => other.Shard == shard && other.Node != node && other.First <= last && other.Last >= first)))
             return;
-        _hits.Add(new Hit(shard, node, first, last));
-        HasStruck = true;
-        _files.Add((node, path));
-        node.Disk.ForgetInterruptedSync(path);
+        Note(shard, node, path, first, last);
         Damage(node, path, from, to, mayZero: isBad || from > 0);
 
         bool IsHit(SimulatedNode other) =>

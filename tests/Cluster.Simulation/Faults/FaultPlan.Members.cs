@@ -93,7 +93,7 @@ internal sealed partial class FaultPlan
         Later(random.Around(1_000_000), LoseFolder);
     }
 
-    private void Order(SimulatedReplica replica, CommandKind kind, Guid node, Action<bool>? done = null)
+    public void Order(SimulatedReplica replica, CommandKind kind, Guid node, Action<bool>? done = null)
     {
         if (replica.Shard.Id == ShardId.Meta)
             return;

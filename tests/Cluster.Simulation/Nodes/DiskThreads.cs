@@ -94,7 +94,7 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
                 (_round, _waiting) = (_waiting, _round);
                 foreach (var participant in _round)
                     participant.WriteStep();
-                Loop.After(threads.Disk.NextAccessMicros(), this);
+                threads.Disk.ScheduleSyncs(this);
                 return;
             }
 

@@ -48,6 +48,15 @@ internal sealed class SimulatedDisk : ICrashPoints
     /// <summary>The power fails when the shared WAL next reaches this step.</summary>
     public string? PowerFailsAt { get; set; }
 
+    /// <summary>For a script: whether a crash loses everything that is not synced, or nothing. Null: drawn for each crash.</summary>
+    public bool? LosesPower { get; set; }
+
+    /// <summary>For a script: sees each file operation first, and may set a fault for it.</summary>
+    public Action<FileOperation>? BeforeOperation { get; set; }
+
+    /// <summary>For a script: gets the syncs that follow a lane's writes, and runs them when it chooses.</summary>
+    public Action<SimulationEvent>? HoldsSyncs { get; set; }
+
     /// <summary>The files are frozen as the crash left them. The running call finishes on a copy that is discarded.</summary>
     public bool HasCrashed => _afterCrash is not null;
 
@@ -58,6 +67,14 @@ internal sealed class SimulatedDisk : ICrashPoints
     public long NextAccessMicros() =>
         50 + Math.Min(_random.Around(SyncMicros * Slowness), 4_000_000) + Math.Max(0, HangsUntil - _world.Loop.Now);
 
+    public void ScheduleSyncs(SimulationEvent syncs)
+    {
+        if (HoldsSyncs is { } hold)
+            hold(syncs);
+        else
+            _world.Loop.After(NextAccessMicros(), syncs);
+    }
+
     public StorageEnvironment Environment(IStorageScheduler scheduler, TimeProvider time) =>
         new() { Files = Files, Scheduler = scheduler, Time = time, RandomId = _random.Next, BootId = BootId, CrashPoints = this };
 
@@ -67,7 +84,7 @@ internal sealed class SimulatedDisk : ICrashPoints
     /// <summary>Faults strike only in here, so the checks can read the files undisturbed.</summary>
     public void WithFaults<T>(T state, Action<T> work)
     {
-        Files.Fault = FailsNextSync || OperationsUntilCrash > 0 ? Inject : null;
+        Files.Fault = FailsNextSync || OperationsUntilCrash > 0 || BeforeOperation is not null ? Inject : null;
         _isWorking = true;
         work(state);
         (Files.Fault, _isWorking) = (null, false);
@@ -84,11 +101,12 @@ internal sealed class SimulatedDisk : ICrashPoints
 
     public void Crash()
     {
-        Files = _afterCrash ?? (_random.Chance(0.5) ? LosePower() : Files.AfterProcessDeath());
+        Files = _afterCrash ?? (LosesPower ?? _random.Chance(0.5) ? LosePower() : Files.AfterProcessDeath());
         _afterCrash = null;
     }
 
-    public void Heal() => (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt) = (1, 0, false, 0, null);
+    public void Heal() =>
+        (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt, BeforeOperation) = (1, 0, false, 0, null, null);
 
     /// <summary>A copy in which the kernel has written back the shard's files that a process was about to sync when it died.</summary>
     public SimulatedFileLayer AfterWriteBack(ShardGroup shard)
@@ -110,17 +128,18 @@ internal sealed class SimulatedDisk : ICrashPoints
     {
         _boots++;
         _interruptedSyncs.Clear();
-        return Files.AfterPowerLoss(new Random((int)_random.Next()));
+        return Files.AfterPowerLoss(LosesPower == true ? new KeepsNothing() : new Random((int)_random.Next()));
     }
 
     private StorageFailedException? Inject(FileOperation operation)
     {
+        BeforeOperation?.Invoke(operation);
         if (operation.Name != "read" && OperationsUntilCrash > 0 && --OperationsUntilCrash == 0 && !HasCrashed)
         {
             _world.Trace($"crash before {operation.Name} {operation.Path}");
             if (operation.Name == "sync")
                 _interruptedSyncs.Add(operation.Path);
-            _afterCrash = _random.Chance(0.5) ? LosePower() : Files.Fork();
+            _afterCrash = LosesPower ?? _random.Chance(0.5) ? LosePower() : Files.Fork();
         }
 
         if (!FailsNextSync || operation.Name != "sync")

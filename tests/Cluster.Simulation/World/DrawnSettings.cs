@@ -36,7 +36,7 @@ internal sealed class DrawnSettings
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
         _timelineEntriesMax = random.Chance(0.3) ? 2 : 1024;
-        _segmentBytes = random.Between(4, 16) << 10;
+        _segmentBytes = options.SegmentBytes ?? random.Between(4, 16) << 10;
         _hasTightLimits = isWild && random.Chance(0.3);
         Parks = options.Parks ?? (isWild && random.Chance(0.5));
         WalKeepBytes = isWild && random.Chance(0.7) ? random.Between(2, 8) << 10 : 1 << 30;
@@ -60,6 +60,7 @@ internal sealed class DrawnSettings
         ArchivesRests = options.Rests ?? (_electsEarly && isWild && options.Seed % 3 != 1);
         if (ArchivesRests)
             Shards = Shards with { TimeRecordInterval = TimeSpan.FromMilliseconds(300) };
+        Limit = options.Limit;
         if (options.Evicts ?? (isWild && options.Seed % 7 is 1 or 5))
         {
             bool isVolatile = random.Chance(0.25);
@@ -77,7 +78,7 @@ internal sealed class DrawnSettings
 
     public ShardSettings Shards { get; }
 
-    public DataLimit Limit { get; } = DataLimit.None;
+    public DataLimit Limit { get; }
 
     public SlotPolicies Slots { get; } = new();
 

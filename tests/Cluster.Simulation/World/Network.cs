@@ -29,6 +29,9 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     /// <summary>µs on top of the minimum delay.</summary>
     public long MeanDelay { get; set; } = 200;
 
+    /// <summary>For a script: sees every packet that is sent, and loses those that match.</summary>
+    public Predicate<Packet>? Drops { get; set; }
+
     public void Block(int from, int to) => _blocked[from, to] = true;
 
     public void Heal(int from, int to) => _blocked[from, to] = false;
@@ -51,6 +54,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     {
         HealLinks();
         Meet();
+        Drops = null;
         Loss = Duplication = Stragglers = 0;
         (MinimumDelay, MeanDelay) = (100, 200);
     }
@@ -58,7 +62,7 @@ internal sealed class Network(SimulatedWorld world, SimulationRandom random, int
     public void Send(Packet packet)
     {
         double loss = packet.Heartbeat is not null && world.Options.Scenario == Scenario.LostHeartbeats ? 0.2 : Loss;
-        if (IsBlocked(packet.From, packet.To) || random.Chance(loss))
+        if (Drops?.Invoke(packet) == true || IsBlocked(packet.From, packet.To) || random.Chance(loss))
         {
             world.Coverage.MessagesLost++;
             return;

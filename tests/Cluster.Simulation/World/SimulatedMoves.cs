@@ -36,6 +36,14 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
             new FeedClient(world, random.Fork()).Start();
     }
 
+    /// <summary>For a script: a move to two shards.</summary>
+    public void Split(int bytesPerSecond)
+    {
+        var planned = Layout.Map.WithMoveTo(Even(2, KeyRange.AllDatabases & ~1));
+        world.AddShards(planned.Shards.Length);
+        Publish(new ShardLayout(planned, BytesPerSecond: bytesPerSecond));
+    }
+
     /// <summary>A driver tells the outcome. It may be a deposed one, and late.</summary>
     public void Ended(int move, string? cancellation)
     {

@@ -131,13 +131,10 @@ internal sealed class SimulatedWorld : IDisposable
         {
             foreach (var node in Nodes)
                 Loop.After(Random.Between(0, 500_000), node.Start);
-            StartSlotHolders();
-            Clients.Start();
-            if (Options.HasDatabases ?? (Options.Scenario == Scenario.AllFaults && Options.Seed % 5 is 1 or 4))
-                new DatabaseClients(this, Random.Fork()).Start();
-            Moves?.Start();
-            Faults.Begin();
-            RunUntil(Options.FaultMicros);
+            if (Options.Script is { } script)
+                script(this);
+            else
+                RunScenario();
             Faults.End();
             Clients.CalmDown();
             RunUntilRecovered();
@@ -154,6 +151,16 @@ internal sealed class SimulatedWorld : IDisposable
 
         (Coverage.Events, Coverage.VirtualSeconds) = (Loop.Executed, Loop.Now / 1_000_000);
         return Coverage;
+    }
+
+    /// <summary>Runs events until that time, or until the condition holds after one of them.</summary>
+    public void RunUntil(long until, Func<bool>? condition = null)
+    {
+        while (condition?.Invoke() != true && Loop.RunNext(until))
+        {
+            if (_failure is not null)
+                throw _failure;
+        }
     }
 
     /// <summary>Continues after an unsafe recovery. Committed data may be lost, so clients start new keys and sessions.</summary>
@@ -208,19 +215,21 @@ internal sealed class SimulatedWorld : IDisposable
         return new ShardGroup(this, index, first, new RecordTree(first));
     }
 
+    private void RunScenario()
+    {
+        StartSlotHolders();
+        Clients.Start();
+        if (Options.HasDatabases ?? (Options.Scenario == Scenario.AllFaults && Options.Seed % 5 is 1 or 4))
+            new DatabaseClients(this, Random.Fork()).Start();
+        Moves?.Start();
+        Faults.Begin();
+        RunUntil(Options.FaultMicros);
+    }
+
     private void StartSlotHolders()
     {
         for (int i = 0; _hasSlotHolders && i < DataShards; i++)
             new SlotHolder(this, Random.Fork(), Shards[i]).Start();
-    }
-
-    private void RunUntil(long until)
-    {
-        while (Loop.RunNext(until))
-        {
-            if (_failure is not null)
-                throw _failure;
-        }
     }
 
     private void RunUntilRecovered()

@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Bugs;
 
@@ -29,6 +30,9 @@ internal sealed record SimulationOptions
     public required ulong Seed { get; init; }
 
     public Scenario Scenario { get; init; }
+
+    /// <summary>Takes the place of the random clients and faults. The recovery and its checks follow as always.</summary>
+    public Action<SimulatedWorld>? Script { get; init; }
 
     public int? Replicas { get; init; }
 
@@ -66,6 +70,11 @@ internal sealed record SimulationOptions
 
     /// <summary>There is a `maxmemory` of a few keys, and a policy that evicts.</summary>
     public bool? Evicts { get; init; }
+
+    /// <summary>That `maxmemory` and policy, in a run that does not draw them.</summary>
+    public DataLimit Limit { get; init; } = DataLimit.None;
+
+    public long? SegmentBytes { get; init; }
 
     /// <summary>Idle shards are parked.</summary>
     public bool? Parks { get; init; }

@@ -1,0 +1,142 @@
+using System.Numerics;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+using Cluster.Storage;
+using Cluster.Storage.Integrity;
+using Cluster.Storage.Slots;
+using Xunit;
+
+namespace Cluster.Simulation.Scripts;
+
+/// <summary>Damage that no repair in place can mend.</summary>
+public sealed class LastingDamageTests
+{
+    private static readonly SimulationOptions WithSpare = Script.Defaults with { Spares = 1 };
+
+    [Fact]
+    public void A_replica_whose_log_ends_in_zeros_after_a_crash_is_copied_from_its_leader() => Script.Run(script =>
+    {
+        var follower = script.Followers[0];
+        var known = WriteBatch(script, follower);
+        script.AwaitStoredSync(follower);
+        var later = WriteBatch(script, follower);
+        Assert.True(Script.StoredSyncedLsn(follower) < follower.Core!.Flushed);
+        Script.Crash(follower.Node, losesPower: true);
+        known.Zero(script.World, through: later);
+
+        script.Open(follower.Node);
+
+        Assert.Equal(1, script.World.Coverage.DamagedFoldersGivenUp);
+    });
+
+    [Fact]
+    public void A_replica_recovers_although_its_records_do_not_fill_the_length_in_a_damaged_batch_header() => Script.Run(script =>
+    {
+        const int LengthOffset = 8;
+        var follower = script.Followers[0];
+        var (node, batch) = (follower.Node, WriteBatch(script, follower));
+        WriteBatch(script, follower);
+        script.AwaitStoredSync(follower);
+        var later = StoredBatch.Of(follower, follower.Core!.Last);
+        Script.Crash(node, losesPower: true);
+        int bit = BitOperations.TrailingZeroCount(~batch.Length);
+        node.Disk.Files.FlipBit(batch.Segment.Path, (batch.Start + LengthOffset) * 8L + bit);
+        batch.Zero(script.World, through: later);
+
+        node.Start();
+
+        script.Until(() => node.Find(script.Shard)!.Local.Damage.Ranges.Any(range => range.Bytes == batch.Length + (1 << bit)));
+        script.Until(() => script.World.Coverage is { RepairAnswers: > 0, DamagedFoldersGivenUp: 1 });
+    });
+
+    [Fact]
+    public void A_follower_that_needs_records_from_its_leaders_damaged_segment_gets_them_from_the_next_leader() => Script.Run(script =>
+    {
+        var (leader, behind) = (script.Leader, script.Followers[0].Node);
+        var range = LoseSegment(script, leader, retain: behind.Crash);
+
+        script.Open(behind);
+
+        Assert.InRange(behind.Find(script.Shard)!.Core!.Last.Next.Value, range.Extent.First.Value, range.Extent.Last.Value);
+        script.Converge();
+        Assert.NotSame(leader, script.Leader);
+        Assert.Equal(0, script.World.Coverage.SnapshotsInstalled);
+    });
+
+    [Fact]
+    public void A_new_replica_gets_a_snapshot_while_a_slot_needs_the_leaders_damaged_segment() => Script.Run(WithSpare, script =>
+    {
+        var leader = script.Leader;
+        var range = LoseSegment(script, leader, retain: () => CreateSlot(script));
+        // Until the leader hands over, each round trip begins a snapshot that cannot be read.
+        script.World.Network.MinimumDelay = 20_000;
+
+        script.Order(CommandKind.AddVoter, script.World.Nodes[^1]);
+
+        script.Until(() => script.World.Coverage.SnapshotsBegun > 0);
+        Assert.Same(leader, script.Leader);
+        script.Until(() => script.World.Coverage.SnapshotsInstalled == 1);
+        Assert.False(range.IsOver);
+        script.Ask(new DropSlot(SlotHolder.Name));
+    });
+
+    [Fact]
+    public void A_replica_that_cannot_repair_a_segment_keeps_it_for_a_slot_while_others_have_its_records() => Script.Run(script =>
+    {
+        var range = LoseSegment(script, script.Followers[0], retain: () => CreateSlot(script));
+
+        script.Pass(30_000_000);
+
+        Assert.False(range.IsOver);
+        script.Ask(new DropSlot(SlotHolder.Name));
+        script.Until(() => range.IsOver);
+    });
+
+    [Fact]
+    public void The_snapshot_for_a_removed_replica_does_not_keep_a_damaged_segment() => Script.Run(WithSpare, script =>
+    {
+        var (leader, added) = (script.Leader, script.World.Nodes[^1]);
+        var cell = leader.Process.CellOf(script.Shard);
+        script.World.Network.Drops = static packet => packet.Kind == PeerItemKind.SnapshotAnswer;
+        var range = LoseSegment(script, leader, retain: () =>
+        {
+            script.Order(CommandKind.AddVoter, added);
+            script.Until(() => cell.SnapshotsSent == 1);
+        });
+        Assert.Equal(1, cell.SnapshotsSent);
+
+        script.Order(CommandKind.RemoveVoter, added);
+
+        script.Until(() => !leader.Node.Disk.Files.FileExists(range.File.Path));
+    });
+
+    private static void CreateSlot(Script script) => script.Ask(new CreateSlot(SlotHolder.Name, ReplicationSlotKind.Archiver, Lsn.None));
+
+    private static StoredBatch WriteBatch(Script script, SimulatedReplica replica)
+    {
+        var record = script.Write();
+        script.Until(() => replica.Core!.Flushed >= record);
+        return StoredBatch.Of(replica, record);
+    }
+
+    /// <summary>Zeroes a segment whose first records the other replicas have released, and waits until its repair has failed.</summary>
+    /// <param name="retain">Makes something need the later records of that segment, which the others still have.</param>
+    private static DamagedRange LoseSegment(Script script, SimulatedReplica victim, Action retain)
+    {
+        script.ReleaseLog(script.Replicas);
+        var released = script.ReleaseLog(Array.FindAll(script.Replicas, other => other != victim));
+        retain();
+        var needed = script.Write();
+        // The log's buffer must not have them either.
+        script.Write(times: 50, bytes: 3000);
+        var (first, last) = (StoredBatch.Of(victim, released), StoredBatch.Of(victim, needed));
+        Assert.Same(first.Segment, last.Segment);
+        first.Zero(script.World, through: last);
+        script.Until(() => victim.Local.Damage.Ranges is [{ IsDispensable: true }]);
+        return victim.Local.Damage.Ranges[0];
+    }
+}

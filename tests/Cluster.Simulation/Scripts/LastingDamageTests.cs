@@ -21,8 +21,9 @@ public sealed class LastingDamageTests
     public void A_replica_whose_log_ends_in_zeros_after_a_crash_is_copied_from_its_leader() => Script.Run(script =>
     {
         var follower = script.Followers[0];
-        var known = WriteBatch(script, follower);
+        WriteBatch(script, follower);
         script.AwaitStoredSync(follower);
+        var known = StoredBatch.Of(follower, follower.Core!.Last);
         var later = WriteBatch(script, follower);
         Assert.True(Script.StoredSyncedLsn(follower) < follower.Core!.Flushed);
         Script.Crash(follower.Node, losesPower: true);
@@ -106,6 +107,8 @@ public sealed class LastingDamageTests
         {
             script.Order(CommandKind.AddVoter, added);
             script.Until(() => cell.SnapshotsSent == 1);
+            // Another request would meet the damage, and so end the snapshot.
+            added.Crash();
         });
         Assert.Equal(1, cell.SnapshotsSent);
 

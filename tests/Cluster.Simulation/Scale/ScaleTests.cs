@@ -9,7 +9,7 @@ namespace Cluster.Simulation.Scale;
 /// <summary>For the large size: `dotnet run -c Release --project tests/Cluster.Simulation -- --nodes 100 --shards 1000`.</summary>
 public sealed class ScaleTests(ITestOutputHelper output)
 {
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Ten_nodes_settle_evenly_after_a_start_a_new_node_a_split_and_a_loss()
     {
         var results = ScaleRun.Measure(nodes: 10, shards: 100, output.WriteLine);

@@ -40,7 +40,7 @@ public sealed class ChangeFeedTests : IDisposable
         Assert.True((await Assert.ThrowsAsync<ChangeFeedException>(() => waiting)).IsTransient);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_node_that_joins_later_has_the_limits_the_history_and_the_feed()
     {
         await using var first = await ClusterNode.StartAsync();

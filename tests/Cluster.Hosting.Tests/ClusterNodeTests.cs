@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Hosting.Tests;
 
+[Collection(nameof(WholeProcess))]
 public class ClusterNodeTests(ITestOutputHelper output)
 {
     [Fact]
@@ -24,7 +25,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         await Assert.ThrowsAsync<ClusterNodeException>(() => node.WaitUntilReadyAsync());
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Three_started_nodes_survive_the_stop_of_the_first()
     {
         await using var first = await ClusterNode.StartAsync();
@@ -35,7 +36,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         Assert.Equal(":2", await second.CallAsync("INCR a"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task One_call_gives_three_voters_that_survive_the_stop_of_the_first()
     {
         await using var nodes = await ClusterNodes.StartAsync();
@@ -44,7 +45,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         Assert.Equal(":2", await nodes[2].CallAsync("INCR a"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_node_joins_another_in_the_same_process()
     {
         await using var first = await ClusterNode.StartAsync();
@@ -57,7 +58,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
     /// <summary>
     /// Turkish has different casing for i and a decimal comma. Swedish has a different minus sign, Saudi Arabic a different calendar.
     /// </summary>
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_named_folder_keeps_its_data_under_any_culture_of_the_application()
     {
         using var folder = new TemporaryFolder();
@@ -124,7 +125,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         Assert.False(Directory.Exists(folder));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_stopping_node_answers_a_command_that_takes_seconds()
     {
         await using var node = await ClusterNode.StartAsync();
@@ -139,7 +140,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
         Assert.StartsWith("-ERR the command was stopped", await replies.ReadLineAsync().WaitAsync(Client.Patience));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Platform", "Linux")]
     public async Task A_stopped_node_leaves_no_threads_open_files_or_console_output()
     {

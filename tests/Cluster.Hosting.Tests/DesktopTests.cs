@@ -22,6 +22,7 @@ using Xunit.Abstractions;
 namespace Cluster.Hosting.Tests;
 
 /// <summary>What a developer does on any system. The last test runs the others on .NET for Windows, in folders that Linux shares.</summary>
+[Collection(nameof(WholeProcess))]
 public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
 {
     private const string FolderVariable = "CLUSTER_DESKTOP_FOLDER";

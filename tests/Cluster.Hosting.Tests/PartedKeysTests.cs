@@ -7,7 +7,7 @@ public sealed class PartedKeysTests
 {
     private const string LongLoop = "for i = 1, 3000000 do end";
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData("SEPARATE 1", "MOVE", "MOVE a 1")]
     [InlineData("SEPARATE 1", "COPY", "COPY a a DB 1")]
     [InlineData("2", "SORT", "SORT b BY nosort GET *")]

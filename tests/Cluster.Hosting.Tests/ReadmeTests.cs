@@ -1,10 +1,12 @@
 using System.Text.RegularExpressions;
 using Cluster.Node.Tests;
+using Cluster.Scenarios;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Hosting.Tests;
 
+[Collection(nameof(Alone))]
 public class ReadmeTests(ITestOutputHelper log)
 {
     /// <summary>.ci/install runs it.</summary>

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
+[Trait("Tier", "2")]
 public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _deadline = new(2 * Client.Patience);

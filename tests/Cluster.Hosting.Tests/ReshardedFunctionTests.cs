@@ -2,6 +2,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
+[Trait("Tier", "2")]
 public sealed class ReshardedFunctionTests
 {
     /// <summary>After each split, the shard with hash slot 0 is not the one with the lowest number. Each join ends in a new one.</summary>

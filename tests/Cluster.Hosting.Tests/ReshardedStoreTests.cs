@@ -6,6 +6,7 @@ using Xunit;
 namespace Cluster.Hosting.Tests;
 
 /// <summary>SQLite databases, buckets and scripts while the shards change. No client repeats a request.</summary>
+[Trait("Tier", "2")]
 public sealed class ReshardedStoreTests : IAsyncLifetime, IDisposable
 {
     private static readonly string[] Names = ["a", "b", "c"];

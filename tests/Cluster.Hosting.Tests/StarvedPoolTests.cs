@@ -10,6 +10,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
+[Trait("Tier", "2"), Collection(nameof(WholeProcess))]
 public class StarvedPoolTests
 {
     [Theory]

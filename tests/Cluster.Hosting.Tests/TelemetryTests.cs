@@ -8,6 +8,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests;
 
+[Collection(nameof(WholeProcess))]
 public class TelemetryTests
 {
     [Fact]

@@ -53,6 +53,8 @@ public sealed class BucketTransaction : IDisposable
         else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
             throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
         byte[] bson = RawBson.Encode(replacement);
+        if (JsonInput.WrappedForm(id) is { } wrapped && Get(wrapped) is not null && Get(id)?[RawBson.IdName] != id)
+            bson = RawBson.Encode(replacement.Set(RawBson.IdName, wrapped));
         bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id).Filter), _ => bson) > 0;
         if (!existed && upsert) writer.Insert(bson);
         return existed;

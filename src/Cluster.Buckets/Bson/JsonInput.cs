@@ -52,6 +52,22 @@ internal static class JsonInput
         return $"invalid JSON at {place}: {cause}";
     }
 
+    /// <summary>The value as release 0.2.0 stored it from LiteDB's JSON, whose wrappers it took for objects. Null: no other.</summary>
+    public static BsonValue? WrappedForm(BsonValue? value) => value switch
+    {
+        BsonBinaryData { SubType: BsonBinarySubType.UuidStandard } uuid => new BsonDocument("$guid", uuid.ToGuid().ToString()),
+        BsonMinKey => new BsonDocument("$minValue", "1"),
+        BsonMaxKey => new BsonDocument("$maxValue", "1"),
+        BsonArray items when HasWrapper(items) => new BsonArray(items.Select(item => WrappedForm(item) ?? item)),
+        BsonDocument fields when HasWrapper(fields) =>
+            new BsonDocument(fields.Select(field => new BsonElement(field.Name, WrappedForm(field.Value) ?? field.Value))),
+        _ => null,
+    };
+
+    private static bool HasWrapper(BsonValue value) => ((value as BsonDocument)?.Values ?? (value as BsonArray)?.Values) is { } parts
+        ? parts.Any(HasWrapper)
+        : WrappedForm(value) is not null;
+
     private static bool IsBadValue(Exception e) =>
         e is FormatException or InvalidOperationException or OverflowException or ArgumentException or BsonException;
 

@@ -7,7 +7,8 @@ internal sealed class CompiledQuery(BucketQuery? query)
 {
     private readonly BucketQuery? _query = query;
 
-    public AndFilter Filter { get; } = new FilterParser().Parse(query?.Filter);
+    public AndFilter Filter { get; } =
+        SoleId(query) is { } id ? new([IntervalFilter.Exactly(new(RawBson.IdName), [id])]) : new FilterParser().Parse(query?.Filter);
 
     public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
 
@@ -22,12 +23,18 @@ internal sealed class CompiledQuery(BucketQuery? query)
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;
 
-    /// <inheritdoc cref="BucketQuery.OtherId"/>
-    public BsonValue? OtherId => _query is { Filter.ElementCount: 1 } ? _query.OtherId : null;
+    /// <summary>An id names one document, so its other forms take its place in turn, while no document has it.</summary>
+    public BsonValue[] OtherIds { get; private init; } =
+        SoleId(query) is { } id ? [.. new[] { query!.OtherId, JsonInput.WrappedForm(id) }.OfType<BsonValue>()] : [];
 
-    public CompiledQuery FilterAlone => new(_query!.Filter);
+    public CompiledQuery FilterAlone => new(_query!.Filter) { OtherIds = [] };
 
     public CompiledQuery WithId(BsonValue id) => new(_query! with { Filter = BucketQuery.ById(id).Filter });
+
+    private static BsonValue? SoleId(BucketQuery? query) =>
+        query is { Filter.ElementCount: 1 } && query.Filter.GetValue(RawBson.IdName, null) is BsonDocument { ElementCount: 1 } test
+            ? test.GetValue("$eq", null)
+            : null;
 
     private static long NotNegative(long value, string name) =>
         value >= 0 ? value : throw BucketException.Invalid($"the {name} must not be negative");

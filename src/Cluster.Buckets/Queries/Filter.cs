@@ -121,7 +121,18 @@ internal sealed class IntervalFilter(FieldPath path, params KeyInterval[] interv
     /// <summary>An index has the elements of an array, not the array itself.</summary>
     public bool ComparesArrays { get; } = Array.Exists(intervals, interval => interval.Low[0] == KeyBuffer.ArrayRank);
 
-    public static IntervalFilter AnyOf(FieldPath path, IEnumerable<BsonValue> values) =>
+    /// <summary>The points are one value and its <see cref="JsonInput.WrappedForm"/>.</summary>
+    public bool IsTwoForms => _points is [var value, var other] && other.Equals(JsonInput.WrappedForm(value));
+
+    public static IntervalFilter AnyOf(FieldPath path, BsonValue[] values)
+    {
+        var exact = Exactly(path, values); // refuses values that are too deep
+        return values.Select(JsonInput.WrappedForm).OfType<BsonValue>().ToArray() is [_, ..] wrapped
+            ? Exactly(path, [.. values, .. wrapped])
+            : exact;
+    }
+
+    public static IntervalFilter Exactly(FieldPath path, BsonValue[] values) =>
         new(path, PointsOf(values, KeyVersion.Second)) { _points = [.. values.Select(value => value.DeepClone())] };
 
     public IntervalFilter At(FieldPath other) => new(other, intervals) { _points = _points };

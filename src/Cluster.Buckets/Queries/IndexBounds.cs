@@ -1,10 +1,12 @@
+using Cluster.Storage.Buckets;
+
 namespace Cluster.Buckets;
 
 /// <summary>
 /// Finds the scans of one index that serve a query. Invariant: each reaches every matching document.
 /// It may reach others too, because the whole filter is applied to each.
 /// </summary>
-internal readonly struct IndexBounds(StoredIndex index, AndFilter filter, OrderedField[] sort)
+internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFilter filter, OrderedField[] sort)
 {
     private const int CombinationsMax = 4096;
     private const int LeadingConditionsMax = 8;
@@ -53,12 +55,21 @@ internal readonly struct IndexBounds(StoredIndex index, AndFilter filter, Ordere
             if (ranges.Count > 1 && (long)ranges.Count * intervals.Length > CombinationsMax) break;
             (excludesMissing, isPoints) = (excludesMissing || !condition.MatchesNull, condition.IsPoints);
             ranges = Extend(ranges, intervals, isPoints || index.HasArraysIn(columns) ? [] : conditions[1..], index.Fields[columns]);
+            // An index seldom holds both forms, and only a single range gives the order of the next fields.
+            if (condition.IsTwoForms && ranges.FindIndex(IsEmpty) is >= 0 and var unused) ranges.RemoveAt(unused);
             if (isPoints && ranges is [var only]) constantBytes.Add(only.Start.Length);
             if (++columns == index.Fields.Length || !isPoints || SharesElements(columns)) break;
             conditions = ConditionsOn(columns);
         }
 
         return excludesMissing ? WithOrder(new IndexScan(index, Normalize(ranges), isPoints, columns), constantBytes) : null;
+    }
+
+    private bool IsEmpty(KeyRange range)
+    {
+        if (pages.PageCount == 0) return true;
+        using var entries = new TreeCursor(pages, index.Root);
+        return !entries.Seek(range.Start) || entries.Key.SequenceCompareTo(range.End) >= 0;
     }
 
     private List<KeyRange> Extend(List<KeyRange> points, KeyInterval[] intervals, List<IntervalFilter> others, OrderedField field)

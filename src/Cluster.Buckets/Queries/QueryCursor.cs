@@ -19,10 +19,11 @@ internal sealed class QueryCursor : IDisposable
 
     public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
     {
-        if (query.OtherId is { } other)
+        foreach (var other in query.OtherIds)
         {
             using var exact = new QueryCursor(pages, catalog, query.FilterAlone, cancellation);
-            if (!exact.MoveNext()) query = query.WithId(other);
+            if (exact.MoveNext()) break;
+            query = query.WithId(other);
         }
 
         (_pages, _query, _cancellation) = (pages, query, cancellation);

@@ -22,7 +22,7 @@ internal static class QueryPlanner
         var hinted = StoredIndex.Find(indexes, query.Hint) ?? throw BucketException.Invalid(
             $"the hint {query.Hint} names no index; expected {string.Join("; ", indexes.Select(index => index.Name))} or {NoIndex}");
         if (Choose(pages, query.Filter, query.Sort, wanted, [hinted]) is { Scans: not [] } plan) return plan;
-        return new([new IndexBounds(hinted, query.Filter, query.Sort).Whole()
+        return new([new IndexBounds(pages, hinted, query.Filter, query.Sort).Whole()
             ?? throw BucketException.Invalid($"the hint {hinted.Name} names a sparse index, which may lack matches of this filter")]);
     }
 
@@ -31,7 +31,7 @@ internal static class QueryPlanner
         var plans = new List<IndexScan[]>();
         foreach (var index in indexes)
         {
-            new IndexBounds(index, filter, sort).AddScans(plans);
+            new IndexBounds(pages, index, filter, sort).AddScans(plans);
             if (plans is [.., [{ IsOneEntry: true }] lookup]) return new(lookup);
         }
 

@@ -78,6 +78,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     internal ReplicationCounters Counters { get; } = new();
 
+    private bool DefersCaptures =>
+        _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval && !_staging.ForbidsDeferring;
+
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
     /// <exception cref="StorageException">The target or its keys are wrong. A target that is only unreachable is retried.</exception>
     /// <exception cref="IOException">The file is not a database, has another file's WAL, or is already being replicated.</exception>
@@ -233,7 +236,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>Each file costs a request, so a slow store keeps up only with fewer, larger ones. False if nothing was tried.</summary>
     internal bool CaptureUnlessThrottled() =>
         !(_uploader.HasBacklog && (_options.Time.GetUtcNow() - _monitor.CapturedAt)?.Duration() < ThrottleMax)
-        && (!_options.DefersCaptures || _captureLoop.Error is not null || _monitor.IsCaptureDue()) && _monitor.Capture();
+        && (!DefersCaptures || _captureLoop.Error is not null || _monitor.IsCaptureDue()) && _monitor.Capture();
 
     internal bool CheckpointIfDue() => _monitor.CheckpointIfDue();
 
@@ -268,6 +271,12 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
         _options.Logger.LogInformation("{Path}: replicating to {Replica}", _path, store.Address);
         if (!store.CanRead) _options.Logger.LogWarning("{Path}: compaction is off, because there is no age identity", _path);
+        if (DefersCaptures && !IsStandingBy)
+        {
+            _options.Logger.LogWarning(
+                "{Path}: restore points are up to {Seconds} s apart, as sync-interval says; set monitor-interval to choose that yourself",
+                _path, _options.SyncInterval.TotalSeconds);
+        }
     }
 
     /// <summary>The restored state becomes the replica's latest, so no commit may reach the replica after it is read.</summary>
@@ -321,7 +330,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
         {
             if (_uploadLoop.Error is null) await _captured.Reader.ReadAsync(_stopping.Token).ConfigureAwait(false);
             await UploadAsync(compare: false, _closing.Token).ConfigureAwait(false);
-            return _options.SyncInterval > _options.MonitorInterval && !_options.DefersCaptures ? _options.SyncInterval : TimeSpan.Zero;
+            return _options.SyncInterval > _options.MonitorInterval && !DefersCaptures ? _options.SyncInterval : TimeSpan.Zero;
         }
     }
 

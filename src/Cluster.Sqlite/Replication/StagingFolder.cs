@@ -54,6 +54,9 @@ internal sealed class StagingFolder : IDisposable
 
     public bool IsHeld => _checksums is not null;
 
+    /// <summary>The folder is from release 0.2.0, where a long sync interval deferred only uploads. Known once it is held.</summary>
+    public bool ForbidsDeferring { get; private set; }
+
     public PageChecksums Checksums => _checksums ?? throw InUse();
 
     /// <summary>Reads the position of a folder that another process may hold.</summary>
@@ -73,7 +76,17 @@ internal sealed class StagingFolder : IDisposable
             if (!_files.TryLock(_file, _folder)) return false;
             _position = Read(_file);
             DeleteStaleFiles();
-            _checksums = PageChecksums.Open(Path.Join(_folder, "checksums-v1"));
+            string checksums = Path.Join(_folder, "checksums-v1"), mark = Path.Join(_folder, "no-deferred-captures");
+
+            // Only release 0.2.0 leaves a position without checksums. The mark must be durable before they exist.
+            if (RandomAccess.GetLength(_file) > 0 && !_files.FileExists(checksums))
+            {
+                _files.OpenHandle(mark, FileMode.OpenOrCreate).Dispose();
+                _files.SyncFolder(_folder);
+            }
+
+            ForbidsDeferring = _files.FileExists(mark);
+            _checksums = PageChecksums.Open(checksums);
             return true;
         }
     }

@@ -1,5 +1,4 @@
 using Cluster.Storage.Tests.Archive;
-using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;
@@ -103,23 +102,5 @@ public class LostDatabaseTests : ReplicatorTestBase
         await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
         Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
         Assert.Equal("660", Convert.ToString((int)new FileInfo(Database.Path).UnixFileMode, 8));
-    }
-
-    private sealed class WarningSignal : ILogger
-    {
-        private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task Warned => _warned.Task;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (logLevel == LogLevel.Warning) _warned.TrySetResult();
-        }
     }
 }

@@ -67,6 +67,26 @@ public class ReplicationCostTests : ReplicatorTestBase
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public async Task A_long_sync_interval_defers_with_a_warning_but_never_for_a_state_that_lacked_checksums(bool lacked)
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        if (lacked) File.Delete(Path.Join(Meta, "checksums-v1"));
+        for (int start = 0; start < 2; start++)
+        {
+            var log = new WarningSignal();
+            await using var replicator = await StartAsync(Manual with { SyncInterval = TimeSpan.FromMinutes(10), Logger = log });
+            Assert.Equal(!lacked, log.Warned.IsCompleted);
+            ulong before = await WriteAsync(replicator);
+            Database.Insert();
+            Time.Advance(TimeSpan.FromSeconds(1));
+            replicator.CaptureUnlessThrottled();
+            Assert.Equal(lacked ? before + 1 : before, replicator.Status.TxId.Value);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public async Task A_delta_follows_its_own_restore_even_if_the_application_closes_at_once(bool keepsMeta)
     {
         await using (var first = await StartAsync()) await WriteAsync(first, 2);

@@ -77,6 +77,9 @@ public interface ITopologyView
     /// <summary>The level of <see cref="Current"/>. Cheap enough for every command.</summary>
     int Level => Current.Level;
 
+    /// <summary>The required level of <see cref="Current"/>, and as cheap.</summary>
+    internal int RequiredLevel => Current.RequiredLevel;
+
     /// <summary>Completes when there is a topology with a higher epoch.</summary>
     Task NewerThanAsync(long epoch, CancellationToken cancellation) => Task.CompletedTask;
 }

@@ -97,6 +97,8 @@ public sealed record ClusterSettings
 
     internal Actors.Shards.DataLimit DataLimit { get; init; } = Actors.Shards.DataLimit.None;
 
+    internal bool ReportsHeap { get; init; }
+
     /// <summary>0 turns the scrub off.</summary>
     public long ScrubBytesPerSecond { get; init; }
 

@@ -145,6 +145,7 @@ public static class SettingsLoader
             Telemetry = TelemetrySettings.Read(reader),
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
             Identity = reader.Choice("cluster.identity", ("cluster", Identity.Cluster), ("standalone", Identity.Standalone)),
+            ReportsHeap = reader.Choice("cluster.used-memory", ("data", false), ("heap", true)),
             KeyScope = reader.Choice(
                 "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),
             Secret = SecretOf(reader, out string secretFile),

@@ -36,6 +36,9 @@ internal sealed class LiveTopology : ITopologyView
 
     public int Level => _node is { Shards: not null, Topology: { } topology } ? topology.Content.Level : TopologyView.Empty.Level;
 
+    int ITopologyView.RequiredLevel =>
+        _node is { Shards: not null, Topology: { } topology } ? topology.Content.RequiredLevel : TopologyView.Empty.RequiredLevel;
+
     public Task NewerThanAsync(long epoch, CancellationToken cancellation) =>
         _node is { } node ? node.TopologyNewerThanAsync(epoch).WaitAsync(cancellation) : Task.CompletedTask;
 

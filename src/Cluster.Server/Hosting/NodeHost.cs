@@ -141,6 +141,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Ports = Ports,
             KeyScope = _settings.KeyScope,
             DataLimit = _settings.DataLimit,
+            ReportsHeap = _settings.ReportsHeap,
+            StoredLevel = stored?.RequiredLevel,
             RestartedAt = _storage.State.ClusterId is null ? null : Environment.TickCount64,
             Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
             WriteTimeout = _settings.WriteTimeout,

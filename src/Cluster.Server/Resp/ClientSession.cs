@@ -31,7 +31,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 
     public int Database { get; set; }
 
-    /// <summary>Its last SELECT was refused. Some libraries ignore the error, and must not reach the keys.</summary>
+    /// <summary>Its last SELECT was refused. Some libraries ignore the error, and must not reach another database's keys.</summary>
     public bool LacksDatabase { get; set; }
 
     public ReplyMode Replies { get; set; }

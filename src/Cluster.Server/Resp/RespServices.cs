@@ -115,6 +115,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>The shards get it through <see cref="EvictionSettings.Publish"/>.</summary>
     internal DataLimit DataLimit { get; set; } = DataLimit.None;
 
+    /// <summary>INFO shows the managed heap as used_memory, in place of the live data.</summary>
+    internal bool ReportsHeap { get; init; }
+
     internal DataStatistics Data => field ?? Interlocked.CompareExchange(ref field, new DataStatistics(this), null) ?? field;
 
     internal SlowLog SlowLog { get; } = new();
@@ -187,6 +190,14 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
         return session;
     }
 
-    /// <summary>How many a client can select. A starting node does not know its level yet, and libraries never repeat a SELECT.</summary>
-    internal int Databases => Backend is null || Topology.Level >= FeatureLevels.PeerRequests ? Cluster.Commands.Databases.Count : 1;
+    /// <summary>The level that the stored topology required at the start. Null if there was none.</summary>
+    internal int? StoredLevel { get; init; }
+
+    /// <summary>No node has a second database (M9). A client that ignores a refused SELECT has always had its keys in the first.</summary>
+    internal bool PredatesDatabases =>
+        (Backend is null ? StoredLevel : Math.Max(Topology.Level, Topology.RequiredLevel)) is > 0 and < FeatureLevels.PeerRequests;
+
+    /// <summary>How many a client can select. A starting node may not know its level yet, and libraries never repeat a SELECT.</summary>
+    internal int Databases =>
+        (Backend is null ? StoredLevel : Topology.Level) < FeatureLevels.PeerRequests ? 1 : Cluster.Commands.Databases.Count;
 }

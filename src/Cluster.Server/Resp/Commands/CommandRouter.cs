@@ -48,9 +48,6 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// <summary>The shard that has the whole database, or null.</summary>
     public int? OnlyShard => Map.OnlyShardOf(Database);
 
-    /// <summary>It was selected while the node started, and the feature level does not allow it.</summary>
-    private bool IsDatabaseMissing => Database != 0 && Database >= services.Databases;
-
     public void Begin(ReplyRound round)
     {
         _round = round;
@@ -86,7 +83,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (session.User.Restrictions is { } restrictions && restrictions.Check(spec, arguments, _keys, Database) is { } denial)
             Deny(denial, arguments);
         else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
-        else if ((session.LacksDatabase || IsDatabaseMissing) && open is null && named.NeedsDatabase) FailWithoutDatabase(spec);
+        else if (IsDatabaseMissing(session.LacksDatabase) && open is null && named.NeedsDatabase) FailWithoutDatabase(spec);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && !RunsWhileLoading(spec, named)) FailLoading(spec);
         else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) FailBusy(spec, busy);
@@ -141,7 +138,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
                 var named = spec.Resolve(arguments)!;
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
                 if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Databases;
-                if ((lacksDatabase || IsDatabaseMissing) && named.NeedsDatabase) FailWithoutDatabase(spec);
+                if (IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) FailWithoutDatabase(spec);
                 else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones)) PostponedCommands.Add(this, i);
                 else spec.Handler(this, arguments);
                 Observe(spec, arguments);
@@ -309,6 +306,10 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec.Name == "exec") TransactionCommands.Abort(this, reason);
         else Fail("ERR " + reason);
     }
+
+    /// <summary>Its SELECT was refused, or was accepted while the node started although the feature level does not allow it.</summary>
+    private bool IsDatabaseMissing(bool wasRefused) =>
+        (wasRefused && !services.PredatesDatabases) || (Database != 0 && Database >= services.Databases);
 
     private void FailWithoutDatabase(CommandSpec spec)
     {

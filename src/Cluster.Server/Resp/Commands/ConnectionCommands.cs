@@ -145,6 +145,7 @@ internal static class ConnectionCommands
 
         int count = router.Services.Databases;
         if (DatabaseOf(arguments) is not null) router.Session.LacksDatabase = database >= count;
+        if (database > 0 && router.Services.PredatesDatabases) router.Services.Audit.RefusedSelect(router.Session, database);
         if (database >= 0 && database < count)
         {
             router.Session.Database = (int)database;

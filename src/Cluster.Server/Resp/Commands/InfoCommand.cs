@@ -120,14 +120,16 @@ internal static class InfoCommand
     private static void Memory(RespServices services, Action<string, object> line)
     {
         var budget = MemoryBudget.OfProcess;
-        long used = services.Data.LiveBytes;
+        long live = services.Data.LiveBytes, resident = Environment.WorkingSet;
+        var (used, peak) = services.ReportsHeap
+            ? (GC.GetTotalMemory(false), Math.Max(PeakMemory(), resident))
+            : (live, services.Data.PeakBytes);
         line("used_memory", used);
         line("used_memory_human", Megabytes(used));
-        line("used_memory_rss", Environment.WorkingSet);
-        long peak = services.Data.PeakBytes;
+        line("used_memory_rss", resident);
         line("used_memory_peak", peak);
         line("used_memory_peak_human", Megabytes(peak));
-        line("used_memory_dataset", used);
+        line("used_memory_dataset", live);
         line("used_memory_process", budget.UsedBytes);
         line("used_memory_keys", budget.KeyBytes);
         line("used_memory_work", budget.ClientBytes + budget.LeasedBytes);

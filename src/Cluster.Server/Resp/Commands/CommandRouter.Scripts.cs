@@ -45,7 +45,7 @@ internal sealed partial class CommandRouter
         for (int i = 0; i < Transaction!.Count; i++)
         {
             if (KeysOf(Transaction.SpecOf(i), Transaction.ArgumentsOf(i)) is [var key, ..])
-                return ShardOf(Transaction.DatabaseOf(i), Transaction.ArgumentsOf(i)[key]);
+                return ShardOf(QueuedDatabase(Transaction, i), Transaction.ArgumentsOf(i)[key]);
         }
 
         return Transaction.Watches is [var watched, ..] ? ShardOf(watched.Database, watched.Key) : Map.ShardOf(Database, slot: 0);

@@ -128,7 +128,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
             {
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
-                Database = transaction.DatabaseOf(i);
+                Database = QueuedDatabase(transaction, i);
                 if (session.User.Restrictions?.Check(spec, arguments, _keys, Database) is { } denial)
                 {
                     Deny(denial, arguments);
@@ -306,6 +306,10 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (spec.Name == "exec") TransactionCommands.Abort(this, reason);
         else Fail("ERR " + reason);
     }
+
+    /// <summary>A queued SELECT that will be refused does not move the commands after it.</summary>
+    private int QueuedDatabase(ClientTransaction transaction, int index) =>
+        services.PredatesDatabases && session.Database == 0 ? 0 : transaction.DatabaseOf(index);
 
     /// <summary>Its SELECT was refused, or was accepted while the node started although the feature level does not allow it.</summary>
     private bool IsDatabaseMissing(bool wasRefused) =>

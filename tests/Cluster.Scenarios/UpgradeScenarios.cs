@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Rolling upgrades under load. CLUSTER_OTHER_PROGRAM names the previous release, which .ci/tools builds.</summary>
+/// <summary>Rolling upgrades under load, from each release.</summary>
 [Trait("Tier", "2"), Collection(nameof(Alone))]
 public class UpgradeScenarios(ITestOutputHelper output)
 {
@@ -20,19 +21,17 @@ public class UpgradeScenarios(ITestOutputHelper output)
     private static readonly string LevelRefusal =
         $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
 
-    internal static string Other => Environment.GetEnvironmentVariable("CLUSTER_OTHER_PROGRAM")
-        ?? throw new InvalidOperationException("set CLUSTER_OTHER_PROGRAM to the program of the previous release (docs/testing.md)");
-
-    [Fact]
-    public async Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind()
+    [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
+    public async Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind(string version)
     {
+        var release = PastRelease.Of(version);
         using var cluster = new ThreeNodes(SqliteApi.Setting);
-        foreach (var node in cluster.All) Choose(node, previous: true);
+        foreach (var node in cluster.All) node.Program = release.Program;
         try
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            await UpgradeAsync(cluster);
+            await UpgradeAsync(cluster, release);
         }
         catch
         {
@@ -93,9 +92,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         Assert.Equal(0, await node.Process.ExitCodeAsync());
     }
 
-    private static void Choose(Member node, bool previous) => node.Program = previous ? Other : null;
-
-    private async Task UpgradeAsync(ThreeNodes cluster)
+    private async Task UpgradeAsync(ThreeNodes cluster, PastRelease release)
     {
         await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema);
         await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
@@ -112,19 +109,25 @@ public class UpgradeScenarios(ITestOutputHelper output)
                 foreach (var node in cluster.All)
                 {
                     await StopAsync(node);
-                    await StartAsync(cluster, node, previous);
+                    await StartAsync(cluster, node, previous ? release : null);
                     await ServesAsync($"{node.Name} runs {(previous ? "the previous" : "this")} build");
                 }
             }
 
-            Assert.InRange((await cluster.All[0].TopologyAsync()).Level, 1, HighestLevel - 1);
+            Assert.Equal(release.Level, (await cluster.All[0].TopologyAsync()).Level);
             await RaiseAsync(cluster);
             await ServesAsync("raised");
-            Choose(cluster.All[^1], previous: true);
-            // Once the topology is stored in the new level's format, the previous build stops before it reads the level.
-            await AssertShutOutAsync(
-                cluster.All[^1], $"supports feature levels.*{LevelRefusal}|bootstrap.state was written by a newer build.*has been raised");
-            await StartAsync(cluster, cluster.All[^1], previous: false);
+            var last = cluster.All[^1];
+            if (release.Level < HighestLevel)
+            {
+                last.Program = release.Program;
+                // Once the topology is stored in the new level's format, the previous build stops before it reads the level.
+                await AssertShutOutAsync(
+                    last, $"supports feature levels.*{LevelRefusal}|bootstrap.state was written by a newer build.*has been raised");
+            }
+            else await StopAsync(last);
+
+            await StartAsync(cluster, last, release: null);
             await ServesAsync("restarted at the new level");
         }
 
@@ -160,9 +163,9 @@ public class UpgradeScenarios(ITestOutputHelper output)
         }
     }
 
-    private static async Task StartAsync(ThreeNodes cluster, Member node, bool previous)
+    private static async Task StartAsync(ThreeNodes cluster, Member node, PastRelease? release)
     {
-        Choose(node, previous);
+        node.Program = release?.Program;
         var ready = node.StartAsync();
         await Poll.UntilAsync($"{node.Name} is ready or refused", () => ready.IsCompleted || cluster.All.Any(Refuses));
         Assert.False(cluster.All.Any(Refuses), "the builds refuse each other");

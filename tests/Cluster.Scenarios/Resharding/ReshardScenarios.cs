@@ -3,6 +3,7 @@ using System.Globalization;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Scenarios.Workloads;
 using Xunit;
@@ -10,7 +11,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Resharding;
 
-/// <summary>A cluster of the previous release (CLUSTER_OTHER_PROGRAM) is upgraded, grows and shrinks.</summary>
+/// <summary>A cluster of each release is upgraded, grows and shrinks.</summary>
 [Trait("Tier", "3"), Collection(nameof(Alone))]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
@@ -25,15 +26,15 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 
     private string Archive => Path.Combine(_store.Path, "archive");
 
-    [Fact]
-    public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores()
+    [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
+    public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores(string version)
     {
         using var cluster = new GrowingCluster(
             nodes: 5, "cluster.shards=1", $"cluster.archive.url={Archive}", "cluster.election-timeout=2s", SqliteApi.Setting);
         var timed = default(TimedLoad);
         try
         {
-            await UpgradeAsync(cluster);
+            await UpgradeAsync(cluster, PastRelease.Of(version));
             await using (timed = new TimedLoad(cluster)) await MoveUnderLoadAsync(cluster);
             using var client = cluster.All[0].Connect();
             await BulkData.VerifyAsync(client, Enumerable.Range(0, Megabytes));
@@ -78,13 +79,13 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         return new() { Samples = { new(0, 0, [new(0, 0, voters)]), new(long.MaxValue, long.MaxValue, [new(1, 1, voters)]) } };
     }
 
-    private async Task UpgradeAsync(GrowingCluster cluster)
+    private async Task UpgradeAsync(GrowingCluster cluster, PastRelease release)
     {
         var first = cluster.All[..3];
         foreach (var (i, node) in cluster.All.Index()) node.OwnDefinitions.Add($"cluster.region=region-{i}");
         foreach (var node in first)
         {
-            node.Program = UpgradeScenarios.Other;
+            node.Program = release.Program;
             await node.StartAsync();
         }
 

@@ -1,0 +1,21 @@
+using Xunit;
+
+namespace Cluster.Scenarios.Releases;
+
+/// <summary>The source tree of a release with its built program, below CLUSTER_RELEASES.</summary>
+/// <param name="Level">Its highest feature level.</param>
+internal sealed record PastRelease(string Version, int Level)
+{
+    /// <summary>Those that this build replaces node by node.</summary>
+    public static readonly PastRelease[] All = [new("0.2.0", 6), new("0.3.0", 7)];
+
+    public static TheoryData<string> Versions => [.. All.Select(release => release.Version)];
+
+    public string Program => PathOf("artifacts/bin/Cluster.Node/release/Cluster.Node");
+
+    public static PastRelease Of(string version) => All.Single(release => release.Version == version);
+
+    public string PathOf(string file) => Environment.GetEnvironmentVariable("CLUSTER_RELEASES") is { Length: > 0 } folder
+        ? Path.Join(folder, Version, file)
+        : throw new InvalidOperationException("set CLUSTER_RELEASES to the folder of the built releases (docs/testing.md)");
+}

@@ -6,10 +6,10 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>A node with the wrong identity refuses to start. It prints the reason in one line on stderr and exits with 2.</summary>
-[Collection(SharedClusterUsers.Name)]
+[Trait("Tier", "2"), Collection(SharedClusterUsers.Name)]
 public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
 {
-    [Fact, Trait("Tier", "2")]
+    [Fact]
     [Trait("Guarantee", "G9")]
     public Task A_node_with_the_folder_of_another_cluster_refuses() => shared.RunAsync(output, async cluster =>
     {

@@ -22,7 +22,7 @@ public sealed class SlotManagerTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Limits_and_history_survive_a_restart_which_warns_of_the_override()
     {
         var events = ImmutableArray<SlotEvent>.Empty;

@@ -19,7 +19,7 @@ public sealed class UnsafeRecoveryCrashTests
         from node in Enumerable.Range(1, 2) from shard in Enumerable.Range(ShardId.Meta, InterruptedCluster.Shards + 1) select (node,
             shard)).ToDictionary(static at => at, static at => Before.Look(at.node, at.shard));
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(1)]
     [InlineData(2)]
     public void A_node_never_runs_with_only_some_of_its_shards_recovered(int node)

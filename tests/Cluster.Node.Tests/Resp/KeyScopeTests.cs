@@ -77,7 +77,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         Assert.Equal(":1", await publisher.CallAsync("SPUBLISH", "news", "second"));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_scan_of_all_nodes_misses_no_key_whenever_a_leader_changes(bool oldLeaderRestarts)

@@ -73,8 +73,6 @@ public sealed class LastingDamageTests
     {
         var leader = script.Leader;
         var range = LoseSegment(script, leader, retain: () => CreateSlot(script));
-        // Until the leader hands over, each round trip begins a snapshot that cannot be read.
-        script.World.Network.MinimumDelay = 20_000;
 
         script.Order(CommandKind.AddVoter, script.World.Nodes[^1]);
 
@@ -82,6 +80,20 @@ public sealed class LastingDamageTests
         Assert.Same(leader, script.Leader);
         script.Until(() => script.World.Coverage.SnapshotsInstalled == 1);
         Assert.False(range.IsOver);
+        script.Ask(new DropSlot(SlotHolder.Name));
+    });
+
+    [Fact]
+    public void A_snapshot_that_cannot_be_read_is_asked_for_again_only_after_a_pause() => Script.Run(WithSpare, script =>
+    {
+        LoseSegment(script, script.Leader, retain: () => CreateSlot(script));
+        script.Order(CommandKind.AddVoter, script.World.Nodes[^1]);
+        script.Until(() => script.World.Coverage.SnapshotsBegun > 0);
+
+        script.Pass(10 * (long)BackOff.First.TotalMicroseconds);
+
+        Assert.InRange(script.World.Coverage.SnapshotsBegun, 2, 11);
+        script.Until(() => script.World.Coverage.SnapshotsInstalled == 1);
         script.Ask(new DropSlot(SlotHolder.Name));
     });
 

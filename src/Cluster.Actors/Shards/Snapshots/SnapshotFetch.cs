@@ -135,7 +135,8 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
                 Schedule();
                 break;
             case SnapshotOutcome.Gone:
-                Ask(_source, commit, restart: true, now);
+                // A source that has failed answers the stream's last acknowledgement so. That must not end the back-off.
+                if (_askAt == long.MaxValue) Ask(_source, commit, restart: true, now);
                 break;
             case SnapshotOutcome.NotLeader when leader is { } other && other != _source:
                 Ask(other, commit, restart: true, now);

@@ -22,6 +22,8 @@ internal sealed partial class NodeProcess : IDisposable
     private readonly List<string> _output = [];
     private readonly List<string> _errors = [];
     private readonly TaskCompletionSource _outputEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _disposal = new();
+    private bool _isDisposed;
 
     private NodeProcess(ProcessStartInfo start, NodeLog log)
     {
@@ -48,7 +50,14 @@ internal sealed partial class NodeProcess : IDisposable
 
     public int Id => _process.Id;
 
-    public bool Runs => !_process.HasExited;
+    /// <summary>A workload may ask while a restart disposes this process.</summary>
+    public bool Runs
+    {
+        get
+        {
+            lock (_disposal) return !_isDisposed && !_process.HasExited;
+        }
+    }
 
     public bool IsStopped { get; private set; }
 
@@ -172,6 +181,7 @@ internal sealed partial class NodeProcess : IDisposable
             File.Delete($"/dev/shm/sem.faketime_sem_{Id}");
         }
 
+        lock (_disposal) _isDisposed = true;
         _process.Dispose();
     }
 

@@ -61,7 +61,9 @@ internal static class BucketVerb
         {
             var arguments = new BsonDocument("filter", Json(parsed, filter));
             foreach (var field in fields) arguments["field"] = parsed.GetValue(field);
-            foreach (var option in lists) arguments[option.Name[2..]] = BsonValue.Create(parsed.GetValue(option));
+            // An older node refuses an argument that it does not know, even a null.
+            foreach (var option in lists)
+                if (parsed.GetValue(option) is { } value) arguments[option.Name[2..]] = value;
             foreach (var option in numbers) arguments[option.Name[2..]] = BsonValue.Create(parsed.GetValue(option));
             var console = parsed.InvocationConfiguration;
             using var progress = new ProgressLine(name == "export" && Console.IsOutputRedirected ? console.Error : TextWriter.Null);

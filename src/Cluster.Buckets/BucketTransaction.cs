@@ -50,6 +50,7 @@ public sealed class BucketTransaction : IDisposable
         }
 
         if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        else if (id.IsBsonDocument && id.Equals(JsonInput.WrappedForm(own))) replacement[RawBson.IdName] = id;
         else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
             throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
         byte[] bson = RawBson.Encode(replacement);

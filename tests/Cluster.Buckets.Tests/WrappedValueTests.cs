@@ -5,7 +5,7 @@ public class WrappedValueTests : BucketTest
 {
     private const string Text = "0a1b2c3d-0000-4000-8000-00000000000f";
     private static readonly BsonDocument Wrapped = new("$guid", Text);
-    private static readonly BsonBinaryData Uuid = new(Guid.Parse(Text), GuidRepresentation.Standard);
+    private static readonly BsonValue Uuid = JsonInput.ParseDocument($$"""{"id": {{Wrapped}} }""")[0];
 
     [Theory]
     [InlineData("""{"key": GUID}""", 1, 2)]
@@ -14,12 +14,13 @@ public class WrappedValueTests : BucketTest
     [InlineData("""{"key": {"$ne": GUID}}""", 3, 4, 5)]
     [InlineData("""{"key": {"$nin": [GUID, 7]}}""", 4, 5)]
     [InlineData("""{"key": {"owners": [GUID]}}""", 4)]
-    [InlineData("""{"key": {"$eq": {"$minValue": "1"}}}""", 5)]
+    [InlineData("""{"key": {"$guid": "0A1B2C3D-0000-4000-8000-00000000000F"}}""", 1, 5)]
     public void Equality_finds_both_forms_with_and_without_an_index(string filter, params int[] expected)
     {
         var bucket = Open();
         bucket.EnsureIndex("key,_id");
-        BsonValue[] keys = [Uuid, Wrapped, 7, new BsonDocument("owners", new BsonArray { Wrapped }), new BsonDocument("$minValue", "1")];
+        var upper = new BsonDocument("$guid", Text.ToUpperInvariant());
+        BsonValue[] keys = [Uuid, Wrapped, 7, new BsonDocument("owners", new BsonArray { Wrapped }), upper];
         foreach (var (i, key) in keys.Index()) bucket.Insert(Doc(i + 1).Add("key", key));
         var query = new BucketQuery(filter.Replace("GUID", Wrapped.ToJson())) { Sort = "_id" };
         foreach (string hint in new[] { "key,_id", "$natural" })
@@ -36,6 +37,30 @@ public class WrappedValueTests : BucketTest
         foreach (var document in Docs(1, 20)) bucket.Insert(document.Add("key", isWrapped ? Wrapped : Uuid));
         var plan = bucket.Explain(new(new BsonDocument("key", Uuid)) { Sort = "n", Limit = 3 });
         Assert.Equal((false, 3, 3), (plan.SortsInMemory, plan.Examined, plan.Returned));
+    }
+
+    [Fact]
+    public void A_UUID_that_was_not_written_as_guid_never_means_the_wrapped_document()
+    {
+        var (bucket, native) = (Open(), new BsonBinaryData(Guid.Parse(Text), GuidRepresentation.Standard));
+        bucket.Insert(new BsonDocument("_id", Wrapped));
+        Assert.Null(bucket.Get(native));
+        Assert.False(bucket.Replace(native, new BsonDocument("_id", native), upsert: true));
+        Assert.Equal(1, bucket.Delete(new BsonDocument("_id", native)));
+        Assert.Equal(Wrapped, Assert.Single(bucket.Find())["_id"]);
+    }
+
+    [Fact]
+    public void Writes_in_JSON_recognize_a_wrapped_id_and_element()
+    {
+        var bucket = Open();
+        bucket.Insert(new BsonDocument { ["_id"] = Wrapped, ["owners"] = new BsonArray { Wrapped } });
+        bucket.Update("{}", $$"""{"$addToSet": {"owners": {{Wrapped}} } }""");
+        Assert.Single(bucket.Get(Wrapped)!["owners"].AsBsonArray);
+        bucket.Update("{}", $$"""{"$pull": {"owners": {{Wrapped}} } }""");
+        Assert.Empty(bucket.Get(Wrapped)!["owners"].AsBsonArray);
+        Assert.True(bucket.Replace(Wrapped, bucket.Get(Wrapped).ToJson()));
+        Assert.Equal(Wrapped, Assert.Single(bucket.Find())["_id"]);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using MongoDB.Bson;
@@ -10,6 +11,9 @@ internal static class JsonInput
 {
     /// <summary>Leaves room for a request and a type wrapper around the deepest document.</summary>
     public static readonly JsonReaderOptions Options = new() { MaxDepth = RawBson.DepthMax + 8, AllowMultipleValues = true };
+
+    /// <summary>The UUIDs that were written as LiteDB's {"$guid": …}, with their text. Releases agree on every other UUID.</summary>
+    private static readonly ConditionalWeakTable<BsonBinaryData, string> GuidTexts = [];
 
     public static BsonDocument ParseDocument(string json) => AsDocument(Parse(Encoding.UTF8.GetBytes(json)), "the JSON text");
 
@@ -52,12 +56,10 @@ internal static class JsonInput
         return $"invalid JSON at {place}: {cause}";
     }
 
-    /// <summary>The value as release 0.2.0 stored it from LiteDB's JSON, whose wrappers it took for objects. Null: no other.</summary>
+    /// <summary>What release 0.2.0, which took $guid for an object, made of this value's JSON text. Null if it made the same.</summary>
     public static BsonValue? WrappedForm(BsonValue? value) => value switch
     {
-        BsonBinaryData { SubType: BsonBinarySubType.UuidStandard } uuid => new BsonDocument("$guid", uuid.ToGuid().ToString()),
-        BsonMinKey => new BsonDocument("$minValue", "1"),
-        BsonMaxKey => new BsonDocument("$maxValue", "1"),
+        BsonBinaryData uuid when GuidTexts.TryGetValue(uuid, out string? text) => new BsonDocument("$guid", text),
         BsonArray items when HasWrapper(items) => new BsonArray(items.Select(item => WrappedForm(item) ?? item)),
         BsonDocument fields when HasWrapper(fields) =>
             new BsonDocument(fields.Select(field => new BsonElement(field.Name, WrappedForm(field.Value) ?? field.Value))),
@@ -110,11 +112,17 @@ internal static class JsonInput
 
     private static BsonValue? FromLiteDb(string name, string text) => (name, text) switch
     {
-        ("$guid", _) when Guid.TryParse(text, out var uuid) => new BsonBinaryData(uuid, GuidRepresentation.Standard),
+        ("$guid", _) when Guid.TryParse(text, out var uuid) => WrittenAs(text, new BsonBinaryData(uuid, GuidRepresentation.Standard)),
         ("$minValue", "1") => BsonMinKey.Value,
         ("$maxValue", "1") => BsonMaxKey.Value,
         _ => null,
     };
+
+    private static BsonBinaryData WrittenAs(string text, BsonBinaryData uuid)
+    {
+        GuidTexts.Add(uuid, text);
+        return uuid;
+    }
 
     private static BsonValue Unwrap(JsonElement wrapper, string name, JsonElement value) =>
         (name, value.ValueKind, wrapper.GetPropertyCount()) switch

@@ -85,7 +85,8 @@ internal sealed class UpdateOperator(string name, FieldPath path, FilterParser f
     private Change AddToSet(BsonArray values) => old =>
     {
         var present = KeysOf(ArrayOf(old));
-        return new BsonArray(ArrayOf(old).Concat(values.Where(value => present.Add(KeyBuffer.Encode(value)))));
+        var absent = values.Where(value => JsonInput.WrappedForm(value) is not { } other || !present.Contains(KeyBuffer.Encode(other)));
+        return new BsonArray(ArrayOf(old).Concat(absent.Where(value => present.Add(KeyBuffer.Encode(value)))));
     };
 
     private Change Pull(BsonValue operand)
@@ -105,7 +106,7 @@ internal sealed class UpdateOperator(string name, FieldPath path, FilterParser f
 
     private Change PullAll(BsonArray values)
     {
-        var unwanted = KeysOf([.. values.Select(Data)]);
+        var unwanted = KeysOf([.. values.Select(Data), .. values.Select(JsonInput.WrappedForm).OfType<BsonValue>()]);
         return Keep(items => items.Where(item => !unwanted.Contains(KeyBuffer.Encode(item))));
     }
 

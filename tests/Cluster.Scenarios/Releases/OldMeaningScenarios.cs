@@ -26,6 +26,9 @@ public class OldMeaningScenarios
 
             await build.RunAsync($$"""POST /api/buckets/b/documents {"key": {{Key}} }""");
             Assert.Contains($"$0.count = {round}", Facts.Of((await build.CallAsync(Count)).Text, exact: true));
+            var found = await build.CallAsync($$$"""bucket find cluster://@HTTP/b {"key":{"$eq":{{{Key.Replace(" ", "")}}}}}""");
+            Assert.True(found.IsSuccess, found.Text);
+            Assert.Equal(round, found.Text.Split("\"key\"").Length - 1);
 
             string info = (await client.CallAsync("INFO", "memory")).Text;
             Assert.InRange(Bytes("used_memory"), 1 << 20, Bytes("used_memory_peak"));

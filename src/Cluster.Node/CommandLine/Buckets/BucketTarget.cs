@@ -65,7 +65,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
         _http ??= AdminClient.OpenNamed(location, BucketEndpoint.Path, Timeout.InfiniteTimeSpan);
         arguments.Add("local", true, IsLocal).Add("exact", true, Form == JsonForm.Exact);
         using var request = new HttpRequestMessage(HttpMethod.Post, command);
-        request.Content = new StringContent(JsonText.Of(arguments, JsonForm.Exact));
+        request.Content = new StringContent(JsonText.Of(JsonInput.WrappedForm(arguments)?.AsBsonDocument ?? arguments, JsonForm.Exact));
         using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         using var text = new StreamReader(await reply.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
         char[] buffer = new char[1 << 16];

@@ -24,6 +24,9 @@ internal sealed record BuiltTree(string Root, string Configuration)
         .Concat(FrameworkOf(typeof(object))).Concat(FrameworkOf(typeof(Microsoft.AspNetCore.Http.HttpContext)))
         .Concat(Packages.SelectMany(DependenciesOf)).DistinctBy(Path.GetFileName);
 
+    /// <summary>Where NuGet keeps what the build has restored.</summary>
+    public string PackageFolder => AssetsOf("Cluster.Node")["packageFolders"]!.AsObject().First().Key;
+
     public static BuiltTree Release(string version)
     {
         string releases = Environment.GetEnvironmentVariable("CLUSTER_RELEASES") ?? Path.Combine(Path.GetTempPath(), "cluster-releases");
@@ -38,10 +41,13 @@ internal sealed record BuiltTree(string Root, string Configuration)
     private IEnumerable<string> ProjectsIn(string folder) => new DirectoryInfo(Path.Combine(Root, folder)).GetDirectories()
         .Where(project => project.GetFiles("*.csproj").Length > 0).Select(project => project.Name).Order();
 
+    private JsonNode AssetsOf(string project) =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(Root, "artifacts", "obj", project, "project.assets.json")))!;
+
     /// <summary>The output folder of a library lacks its NuGet packages.</summary>
     private IEnumerable<string> DependenciesOf(string project)
     {
-        var assets = JsonNode.Parse(File.ReadAllText(Path.Combine(Root, "artifacts", "obj", project, "project.assets.json")))!;
+        var assets = AssetsOf(project);
         return from library in assets["targets"]![0]!.AsObject()
                from file in library.Value!["compile"]?.AsObject() ?? []
                from cache in assets["packageFolders"]!.AsObject()

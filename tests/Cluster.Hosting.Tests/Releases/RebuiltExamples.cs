@@ -15,9 +15,10 @@ public sealed class RebuiltExamples : IAsyncLifetime, IDisposable
         _folder.File("examples.slnx", $"<Solution>{string.Concat(BuiltTree.Versions.Select(Copy))}</Solution>");
         foreach (string file in new[] { "Directory.Packages.props", "global.json" }) _folder.File(file, Repository.Text(file));
         using var terminal = new Terminal(_folder.Path, ownNetwork: false, TimeSpan.FromMinutes(10));
-        // The libraries are neither restored nor built again: other tests are running them.
+        // The libraries are neither restored nor built again: other tests are running them. There may be no network.
         await terminal.OutputAsync(
             $"dotnet build -c {BuiltTree.Current.Configuration} -m:1 -v quiet --no-dependencies -p:RestoreRecursive=false "
+            + $"--source '{BuiltTree.Current.PackageFolder}' "
             + "-p:ShouldUnsetParentConfigurationAndPlatform=false -p:RunAnalyzers=false -p:CreateHardLinksForCopyLocalIfPossible=true");
     }
 

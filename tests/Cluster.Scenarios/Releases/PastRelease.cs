@@ -15,7 +15,10 @@ internal sealed record PastRelease(string Version, int Level)
 
     public static PastRelease Of(string version) => All.Single(release => release.Version == version);
 
-    public string PathOf(string file) => Environment.GetEnvironmentVariable("CLUSTER_RELEASES") is { Length: > 0 } folder
-        ? Path.Join(folder, Version, file)
-        : throw new InvalidOperationException("set CLUSTER_RELEASES to the folder of the built releases (docs/testing.md)");
+    public string PathOf(string file)
+    {
+        string folder = Environment.GetEnvironmentVariable("CLUSTER_RELEASES") ?? Path.Join(Path.GetTempPath(), "cluster-releases");
+        Assert.True(File.Exists(Path.Join(folder, Version, "complete")), $"{folder} lacks {Version}: run .ci/releases");
+        return Path.Join(folder, Version, file);
+    }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;
 
@@ -82,7 +83,7 @@ public class CursorReplicationTests : BucketTest
         Bucket primary = Bucket.Open("/p", options), replica = Bucket.Open("/r", options);
         var states = new Dictionary<long, string>();
         var sent = new List<ReplicationBatch>();
-        for (int step = 0; step < 300; step++)
+        for (int step = 0; step < Loops.Of(300); step++)
         {
             states[primary.Status.Sequence] = string.Concat(primary.Find<string>());
             switch (random.Next(24))

@@ -1,5 +1,6 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -21,7 +22,7 @@ public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper outp
         using var redis = new ChildProcess("redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
         await Poll.UntilAsync("Redis is ready", async () => (await redis.LineAsync()).Contains("Ready to accept") ? null : "starting");
         var differences = new List<string>();
-        int seeds = Scale.Long ? 200 : 12, compared = 0;
+        int seeds = Scale.Long ? 200 : Loops.Of(12), compared = 0;
         for (int seed = 1; seed <= seeds; seed++)
         {
             using var run = new DifferentialRun(seed, port, [.. cluster.All.Select(node => node.RespPort)]);

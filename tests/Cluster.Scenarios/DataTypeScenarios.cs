@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -39,7 +40,7 @@ public class DataTypeScenarios(ITestOutputHelper output)
         using var peer = new ChildProcess(program, "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
         await Poll.UntilAsync("the peer is ready", async () => (await peer.LineAsync()).Contains("Ready to accept") ? null : "starting");
         var differences = new List<string>();
-        int seeds = Scale.Long ? 200 : 8;
+        int seeds = Scale.Long ? 200 : Loops.Of(8);
         for (int seed = 1; seed <= seeds; seed++) Compare(seed, port, cluster.All[seed % 3].RespPort, differences);
         output.WriteLine($"{seeds * CommandsPerSeed} commands, {differences.Count} differences");
         var samples = differences.GroupBy(text => text.Split(' ')[0]).SelectMany(ofCommand => ofCommand.Take(4));

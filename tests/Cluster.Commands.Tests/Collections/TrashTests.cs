@@ -75,7 +75,7 @@ public sealed class TrashTests
     private static void Compare(int seed, string read, string pop, Func<Random, string[]> next)
     {
         var (keys, model, random) = (new TestKeys { Keyspace = { RemovedAtOnceMax = 3 } }, AtOnce(new TestKeys()), new Random(seed));
-        for (int step = 0; step < 500; step++)
+        for (int step = 0; step < Loops.Of(500); step++)
         {
             Both(random.GetItems(next(random), 1)[0]);
             if (step % 10 != 0) continue;

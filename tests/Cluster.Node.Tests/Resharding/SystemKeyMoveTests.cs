@@ -4,6 +4,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Commands.Scripting;
 using Cluster.Node.SqliteCluster;
 using Cluster.Storage.Keys;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resharding;
@@ -52,7 +53,7 @@ public sealed class SystemKeyMoveTests : IChildWrites
     public void Children_have_each_script_that_a_parent_has_under_numbers_without_a_gap()
     {
         var (random, held) = (new Random(1), new HashSet<(int Parent, string Hash)>());
-        for (int step = 0; step < 2000; step++)
+        for (int step = 0; step < Loops.Of(2000); step++)
         {
             var (parent, hash, isPut) = (random.Next(2), $"h{random.Next(30)}", random.Next(3) == 0);
             _ = isPut ? held.Add((parent, hash)) : held.Remove((parent, hash));

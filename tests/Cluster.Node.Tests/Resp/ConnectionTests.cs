@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Node.Resp;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;
@@ -211,7 +212,7 @@ public class ConnectionTests
     {
         var shards = new FakeShards();
         var random = new Random(3);
-        for (int run = 0; run < 50; run++)
+        for (int run = 0; run < Loops.Of(50); run++)
         {
             await using var client = new RespClient(shards);
             byte[] noise = new byte[300];

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Scenarios.Releases;
@@ -9,7 +10,7 @@ namespace Cluster.Scenarios.Releases;
 [Trait("Tier", "2")]
 public class ReleasedBehaviourScenarios(RunningBuilds builds) : IClassFixture<RunningBuilds>
 {
-    private const int RandomCommands = 2_000;
+    private static readonly int RandomCommands = Loops.Of(2_000);
 
     public static TheoryData<string> Versions => PastRelease.Versions;
 

@@ -1,5 +1,6 @@
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Sqlite;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;
@@ -49,7 +50,7 @@ public sealed class DatabaseCaptureTests : IDisposable
         }
 
         Assert.Equal(1, _fullCopies);
-        Assert.True(salts.Count > 20, $"the WAL restarted only {salts.Count} times");
+        if (Loops.AreFull) Assert.True(salts.Count > 20, $"the WAL restarted only {salts.Count} times");
     }
 
     [Fact]

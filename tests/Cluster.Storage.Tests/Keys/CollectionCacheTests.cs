@@ -1,6 +1,7 @@
 using System.Buffers;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Tests.Keys.Merge;
+using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Storage.Tests.Keys.StoreHarness;
 
@@ -79,7 +80,7 @@ public class CollectionCacheTests
                 cache.Put(store, hasher.Hash(key), model[number].Location, key, value);
             }
 
-            Assert.True(hits > 1000, $"only {hits} hits");
+            if (Loops.AreFull) Assert.True(hits > 1000, $"only {hits} hits");
         });
     }
 
@@ -221,7 +222,7 @@ public class CollectionCacheTests
         using var harness = new StoreHarness(seed, segmentBytes: 1 << 20);
         var (random, hits) = (new Random(seed), 0);
         var pages = Enumerable.Range(0, 4).Select(number => new PageKey(new PageOwner(1, 0), (uint)number).Span.ToArray()).ToArray();
-        for (var step = 0; step < 3000; step++)
+        for (var step = 0; step < Loops.Of(3000); step++)
         {
             ChangeOrRead(harness, random, pages[random.Next(pages.Length)]);
             foreach (var page in pages)
@@ -238,7 +239,7 @@ public class CollectionCacheTests
             }
         }
 
-        Assert.True(hits > 1000, $"only {hits} hits");
+        if (Loops.AreFull) Assert.True(hits > 1000, $"only {hits} hits");
     }
 
     [Fact]

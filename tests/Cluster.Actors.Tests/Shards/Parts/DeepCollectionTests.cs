@@ -25,7 +25,7 @@ public sealed class DeepCollectionTests : PartTestKit
         var (random, other) = (new Random(seed), NewEvaluator());
         List<string> model = [.. Enumerable.Range(0, 400).Select(_ => NewElement())];
         Run(["rpush", "q", .. model]);
-        for (int step = 0; step < 1500; step++)
+        for (int step = 0; step < Loops.Of(1500); step++)
         {
             string element = NewElement();
             CommitAll();

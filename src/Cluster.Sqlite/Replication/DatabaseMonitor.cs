@@ -64,6 +64,9 @@ internal sealed class DatabaseMonitor(
         {
             if (_orphanedWal is { Exists: true }) throw new IOException(_orphanedWal.Advice);
             if (staging.Position?.Wal is not { } last || !SqliteRestore.HasContent(path)) return;
+
+            // Release 0.2.0 recorded nothing that tells a copied folder from a replaced database, and accepted both.
+            if (staging.PredatesChecksums && staging.Checksums.WalInode == 0) return;
             if (OrphanedWal.LeftFrom(last, staging.Checksums.WalInode, path) is { } wal) throw new IOException(wal.Advice);
         }
     }
@@ -153,7 +156,9 @@ internal sealed class DatabaseMonitor(
         if (_isMissing && !wasMissing) options.Logger.LogWarning("{Path}: the database does not exist yet; waiting for it", path);
         if (_isMissing) return null;
         RejectOrphanedWal();
-        var resume = staging.Checksums.Digest == position.Digest ? position.Wal : null;
+
+        // 0 is an unknown digest, and also the sum of no checksums.
+        var resume = position.Digest != 0 && staging.Checksums.Digest == position.Digest ? position.Wal : null;
         try
         {
             return _capture = DatabaseCapture.Open(path, options.BusyTimeout, staging.Checksums, resume, _time);

@@ -78,8 +78,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     internal ReplicationCounters Counters { get; } = new();
 
+    /// <summary>In release 0.2.0, a long sync interval deferred only uploads.</summary>
     private bool DefersCaptures =>
-        _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval && !_staging.ForbidsDeferring;
+        _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval && !_staging.PredatesChecksums;
 
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
     /// <exception cref="StorageException">The target or its keys are wrong. A target that is only unreachable is retried.</exception>

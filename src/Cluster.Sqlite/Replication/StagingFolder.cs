@@ -54,8 +54,8 @@ internal sealed class StagingFolder : IDisposable
 
     public bool IsHeld => _checksums is not null;
 
-    /// <summary>The folder is from release 0.2.0, where a long sync interval deferred only uploads. Known once it is held.</summary>
-    public bool ForbidsDeferring { get; private set; }
+    /// <summary>The folder is from release 0.2.0, and keeps its rules. Known once it is held.</summary>
+    public bool PredatesChecksums { get; private set; }
 
     public PageChecksums Checksums => _checksums ?? throw InUse();
 
@@ -85,7 +85,7 @@ internal sealed class StagingFolder : IDisposable
                 _files.SyncFolder(_folder);
             }
 
-            ForbidsDeferring = _files.FileExists(mark);
+            PredatesChecksums = _files.FileExists(mark);
             _checksums = PageChecksums.Open(checksums);
             return true;
         }

@@ -48,6 +48,29 @@ public class ReplicatorHandoverTests : ReplicatorTestBase
         await AssertRestoresAsync();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_state_of_0_2_0_continues_with_its_WAL_also_in_a_copied_folder(bool isCopied)
+    {
+        await RunAsync(leavesWal: true);
+        // That release kept no checksums, and no digest after a delta.
+        byte[] position = new byte[LocalPosition.Bytes];
+        (StagingFolder.Peek(Meta)! with { Digest = 0 }).Write(position);
+        File.WriteAllBytes(Path.Join(Meta, "position"), position);
+        File.Delete(Path.Join(Meta, "checksums-v1"));
+        string[] files = isCopied ? [Database.Path, Database.Path + "-wal"] : [];
+        Array.ForEach(files, file => File.Copy(file, file + ".new"));
+        Array.ForEach(files, file => File.Move(file + ".new", file, overwrite: true));
+
+        await using var replicator = await StartAsync();
+        await replicator.SyncAsync();
+        await WriteAsync(replicator);
+
+        Assert.Equal("15", Database.Run("SELECT count(*) FROM t"));
+        await AssertRestoresAsync();
+    }
+
     [Fact]
     public async Task A_replicator_that_stands_by_confirms_nothing_until_it_continues_with_a_delta()
     {

@@ -6,11 +6,16 @@ namespace Cluster.Commands;
 public sealed class CommandInterruptedException() : Exception("the command was interrupted");
 
 /// <summary>
-/// A command has passed a limit, or was killed. The message is the client's error. It ends the whole transaction or script, and nothing
-/// of that takes effect.
+/// A command has passed a limit, needs another shard, or was killed. The message is the client's error. It ends the whole transaction or
+/// script, and nothing of that takes effect.
 /// </summary>
 public sealed class CommandLimitException(string error) : Exception(error)
 {
+    internal bool NeedsAnotherShard { get; private init; }
+
     public static CommandLimitException NoMemory() =>
         new("OOM command not allowed: it needs more memory than the node has free (cluster.memory-limit)");
+
+    /// <summary>One Redis would have run the command, so no script or transaction is written to go on without it.</summary>
+    internal static CommandLimitException AnotherShard(string error) => new(error) { NeedsAnotherShard = true };
 }

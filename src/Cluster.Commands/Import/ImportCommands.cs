@@ -167,7 +167,15 @@ internal static class ImportCommands
         if (step.Has(StepOptions.KeepsExisting) && keys.Find(arguments[step.Has(StepOptions.Publishes) ? 2 : 1]).Exists) return false;
         if (step.Has(StepOptions.Publishes) && !keys.Find(arguments[1]).Exists) return true;
         reply.Clear();
-        keys.Commands.Run(command, arguments, protocol: 2, reply);
+        try
+        {
+            keys.Commands.Run(command, arguments, protocol: 2, reply);
+        }
+        catch (CommandLimitException e) when (e.NeedsAnotherShard)
+        {
+            throw Failed(arguments, Encoding.UTF8.GetBytes(e.Message));
+        }
+
         return reply.Span[0] == '-' ? throw Failed(arguments, reply.Span[1..^2]) : true;
     }
 

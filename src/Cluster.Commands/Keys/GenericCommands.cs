@@ -26,11 +26,7 @@ internal static class GenericCommands
         if (!TryDatabase(ref call, 1, out int database)) return;
         var keys = call.Keys.Staged;
         if (!keys.Range.Has(database))
-        {
-            call.Fail($"CROSSSLOT database {database} is in another shard than the script's keys");
-            return;
-        }
-
+            throw CommandLimitException.AnotherShard($"CROSSSLOT database {database} is in another shard than the script's keys");
         keys.Database = database;
         call.Reply.Ok();
     }
@@ -112,8 +108,9 @@ internal static class GenericCommands
     {
         var keys = call.Keys.Staged;
         if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
-        return keys.Covers(KeyRange.OfKey(database, call[index]))
-            || call.Fail("CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join"u8);
+        if (keys.Covers(KeyRange.OfKey(database, call[index]))) return true;
+        throw CommandLimitException.AnotherShard(
+            "CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join");
     }
 
     private static bool TryDatabase(ref CommandCall call, int index, out int database)
@@ -135,7 +132,10 @@ internal static class GenericCommands
         else if (!StrictInteger.TryParse(call[2], out long second) || second != (int)second) call.Fail("ERR invalid second DB index"u8);
         else if (!Exists(call.Keys, first) || !Exists(call.Keys, second)) call.Fail(NoSuchDatabase);
         else if (first != second && !(IsWhole(first) && IsWhole(second)))
-            call.Fail("CROSSSLOT both databases must be whole in the command's shard: SELECT one, or see cluster reshard --join"u8);
+        {
+            throw CommandLimitException.AnotherShard(
+                "CROSSSLOT both databases must be whole in the command's shard: SELECT one, or see cluster reshard --join");
+        }
         else
         {
             if (first != second) keys.SwapDatabases((int)first, (int)second);

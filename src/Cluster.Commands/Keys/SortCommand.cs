@@ -114,9 +114,8 @@ internal ref struct SortCommand
         _name.Append(hasField ? rest[..arrow] : rest);
         if (!_keys.Staged.Owns(_name.Span))
         {
-            _error =
-                "CROSSSLOT A pattern of SORT names a key of another shard: give the keys a common {tag}, or see cluster reshard --whole"u8;
-            return false;
+            throw CommandLimitException.AnotherShard(
+                "CROSSSLOT A pattern of SORT names a key of another shard: give the keys a common {tag}, or see cluster reshard --whole");
         }
 
         if (hasField) return _keys.TryReadField(_name.Span, rest[(arrow + 2)..], _found);

@@ -1,3 +1,4 @@
+using Cluster.Commands.Scripting;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
@@ -41,18 +42,22 @@ public static class WholeShardCommands
     public static bool IsValidFlush(CommandArguments arguments) =>
         arguments.Count == 1 || (arguments.Count == 2 && (arguments.Is(1, "ASYNC"u8) || arguments.Is(1, "SYNC"u8)));
 
-    private static bool TryOnlyShard(ref CommandCall call) =>
-        call.Keys.Staged.Covers(call.Is(0, "FLUSHALL"u8) ? KeyRange.All : KeyRange.OfDatabase(call.Keys.Staged.Database))
-        || call.Fail($"ERR '{call.Name}' concerns all shards: a script can call it only in a whole database, and FLUSHALL with one shard");
+    private static void RequireOnlyShard(ref CommandCall call)
+    {
+        if (call.Keys.Staged.Covers(call.Is(0, "FLUSHALL"u8) ? KeyRange.All : KeyRange.OfDatabase(call.Keys.Staged.Database))) return;
+        throw CommandLimitException.AnotherShard(
+            $"ERR '{call.Name}' concerns all shards: a script can call it only in a whole database, and FLUSHALL with one shard");
+    }
 
     private static void Count(ref CommandCall call)
     {
-        if (TryOnlyShard(ref call)) call.Reply.Integer(call.Keys.Staged.CountKeys());
+        RequireOnlyShard(ref call);
+        call.Reply.Integer(call.Keys.Staged.CountKeys());
     }
 
     private static void Match(ref CommandCall call)
     {
-        if (!TryOnlyShard(ref call)) return;
+        RequireOnlyShard(ref call);
         var names = call.Keys.RentBuffer();
         int mark = call.BeginArray();
         long count = 0;
@@ -68,7 +73,7 @@ public static class WholeShardCommands
 
     private static void ScanOnce(ref CommandCall call)
     {
-        if (!TryOnlyShard(ref call)) return;
+        RequireOnlyShard(ref call);
         if (KeyScan.Parse(call.Arguments, out var scan) is { IsEmpty: false } error)
         {
             call.Fail(error);
@@ -116,6 +121,8 @@ public static class WholeShardCommands
             if (keys.Random.Next(seen) == 0) picked = name;
         }
 
+        // A script would take nil for an empty database.
+        if (names.Length == 0 && call.Keys.RunningScript != ScriptKind.None) RequireOnlyShard(ref call);
         if (names.Length == 0) call.Reply.Nil();
         else call.Reply.Bulk(picked);
     }
@@ -123,7 +130,8 @@ public static class WholeShardCommands
     /// <summary>Deletes key by key, because a record that flushes a shard cannot hold the other writes.</summary>
     private static void Flush(ref CommandCall call)
     {
-        if (!(IsValidFlush(call.Arguments) || call.FailSyntax()) || !TryOnlyShard(ref call)) return;
+        if (!(IsValidFlush(call.Arguments) || call.FailSyntax())) return;
+        RequireOnlyShard(ref call);
         var (keys, names, selected) = (call.Keys.Staged, call.Keys.RentBuffer(), call.Keys.Staged.Database);
         for (int database = 0; database < Databases.Count; database++)
         {

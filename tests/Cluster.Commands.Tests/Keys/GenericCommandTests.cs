@@ -83,8 +83,8 @@ public class GenericCommandTests
     public void A_script_cannot_take_one_of_several_shards_for_all()
     {
         _keys.Shards = 2;
-        Assert.All(Run("KEYS *", "SCAN 0", "DBSIZE", "FLUSHDB"), reply =>
-            Assert.EndsWith("only in a whole database, and FLUSHALL with one shard", reply));
+        Assert.All(["KEYS *", "SCAN 0", "DBSIZE", "FLUSHDB"], command => Assert.EndsWith(
+            "only in a whole database, and FLUSHALL with one shard", Assert.Throws<CommandLimitException>(() => Run(command)).Message));
     }
 
     private string[] Run(params string[] commands) => [.. commands.Select(command => _keys.Run(command))];

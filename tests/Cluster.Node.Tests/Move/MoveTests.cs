@@ -1,28 +1,20 @@
 using System.Text;
 using Cluster.Node.CommandLine;
 using Cluster.Node.CommandLine.Move;
-using Cluster.Node.Tests.Processes;
 using Cluster.Scenarios.Move;
 using Cluster.TestSupport;
 using Xunit;
-using Folder = Cluster.Scenarios.Harness.Folder;
 using Poll = Cluster.Scenarios.Harness.Poll;
 
 namespace Cluster.Node.Tests.Move;
 
 /// <summary>`cluster import` and `cluster export` with one node of three shards.</summary>
-public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTests.RunningNode>, IAsyncLifetime
+public sealed class MoveTests(RunningNode node) : MoveFixture(node)
 {
-    private readonly Folder _folder = new();
-
     public static TheoryData<string, string> Releases => new()
     {
         { "redis-6.2", "redis-6" }, { "redis-7.0", "redis-7.0" }, { "redis-8.8", "redis-8" }, { "valkey-9", "valkey-9" },
     };
-
-    private string Address => $"127.0.0.1:{node.Port}";
-
-    private string Exported => Path.Combine(_folder.Path, "out.rdb");
 
     [Theory, Trait("Tier", "2"), InlineData("valkey-9"), InlineData("redis-8")]
     public async Task An_export_imports_with_equal_content_and_replaces_keys_only_on_request(string format)
@@ -31,7 +23,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         await RunAsync([.. SampleData.AllTypes(), .. "abcde".Select(field => $"HSET wide {field} {new string(field, 500_000)}")]);
         string[] before = await ContentsAsync();
         await ExpectAsync(1, "has expiring fields", "export", Exported, "--at", Address);
-        Assert.Empty(Directory.GetFiles(_folder.Path));
+        Assert.Empty(Directory.GetFiles(Files.Path));
         await ExportAsync(format);
         await RunAsync("FLUSHALL", "SET list2500 mine", "SET text3 mine", "SADD set3 mine", "SET other 1");
         await ImportAsync(0, "kept 3 keys and 1 libraries", Exported);
@@ -98,7 +90,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         // Database 1 is whole, and so acts as the source. That sends only what has changed something.
         string[] drawn = SampleData.Draw(seed, 400, SampleData.Replicated);
         drawn[30] = "FLUSHDB";
-        var replies = await Contents.RunAsync(node.Port, ["SELECT 1", .. drawn]);
+        var replies = await Contents.RunAsync(Port, ["SELECT 1", .. drawn]);
         string[] sent = [.. drawn.Where((command, i) =>
             $"{replies[i + 1]}" is not (['-', ..] or "(nil)") && (replies[i + 1].Text != "0" || command[..4] is not ("SMOV" or "COPY")))];
         using var log = new MoveLog(TextWriter.Null, TextWriter.Null);
@@ -173,7 +165,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
     [Trait("Platform", "Linux")]
     public async Task An_export_follows_a_link_and_refuses_a_special_file()
     {
-        string real = Path.Combine(_folder.Path, "real"), pipe = Path.Combine(_folder.Path, "pipe");
+        string real = Path.Combine(Files.Path, "real"), pipe = Path.Combine(Files.Path, "pipe");
         File.WriteAllText(real, "old");
         new FileInfo(real).IsReadOnly = true;
         var mode = new FileInfo(real).UnixFileMode;
@@ -222,7 +214,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
             .. "AND OR XOR DIFF DIFF1 ANDOR ONE".Split(' ').Select(name => $"BITOP {name} d### s# s# s#"), "BITOP NOT d# s#",
         ];
         string[] commands = ["SELECT 1", .. SampleData.Draw(1, 400, templates)];
-        var (expected, actual) = (await source.RunAsync(commands), await Contents.RunAsync(node.Port, commands));
+        var (expected, actual) = (await source.RunAsync(commands), await Contents.RunAsync(Port, commands));
         Assert.Equal(expected.Select(reply => $"{reply}"), actual.Select(reply => $"{reply}"));
         Contents.AssertEqual(await ContentsAsync(source.Port), await ContentsAsync());
     }
@@ -273,7 +265,7 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         }
 
         using var there = Scenarios.Harness.RespClient.Connect(source.Port);
-        using var here = Scenarios.Harness.RespClient.Connect(node.Port);
+        using var here = Scenarios.Harness.RespClient.Connect(Port);
         foreach (string key in "list set numbers hash counted stream timed".Split(' ').SelectMany(name => new[] { name + 3, name + 2500 }))
         {
             Assert.Equal("OK", $"{await here.CallAsync("RESTORE-ASKING", key, "0", (await there.CallAsync("DUMP", key)).Text, "REPLACE")}");
@@ -301,44 +293,11 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
 
         await ImportAsync(0, "resuming", source.Url);
         Assert.Contains("sync_full:1\r", (await source.RunAsync("INFO"))[0].Text);
-        Contents.AssertEqual(await ContentsAsync(source.Port, release), await ContentsAsync(node.Port, release));
+        Contents.AssertEqual(await ContentsAsync(source.Port, release), await ContentsAsync(Port, release));
         await ImportAsync(0, "no differences", source.Url, "--verify");
         await source.RunAsync("INCR mark");
         await following;
     }
-
-    public Task InitializeAsync() => RunAsync("CONFIG SET maxmemory 0 maxmemory-policy noeviction", "FLUSHALL", "FUNCTION FLUSH");
-
-    public Task DisposeAsync()
-    {
-        _folder.Dispose();
-        return Task.CompletedTask;
-    }
-
-    /// <summary>A write before the first replica has offset 0, which WAIT takes as acknowledged. So only the second counts.</summary>
-    private static Task AcknowledgedAsync(RedisServer source, Task following) => Poll.UntilAsync("the importer acknowledges", async () =>
-        following.IsCompleted
-        || await source.RunAsync("INCR mark", "WAIT 1 500", "INCR mark", "WAIT 1 500") is [_, { Text: "1" }, _, { Text: "1" }]
-            ? null
-            : "not yet");
-
-    private static async Task ExpectAsync(int code, string text, params string[] arguments)
-    {
-        using var output = new StringWriter();
-        int actual = await ClusterProgram.RunAsync(arguments, output, output);
-        Assert.True(actual == code && $"{output}".Contains(text), $"{string.Join(' ', arguments)} ends with {actual}:\n{output}");
-    }
-
-    private Task ImportAsync(int code, string text, params string[] arguments) =>
-        ExpectAsync(code, text, ["import", "--into", Address, .. arguments]);
-
-    private Task ExportAsync(string format) =>
-        ExpectAsync(0, "one moment", "export", Exported, "--at", Address, "--for", format, "--replace");
-
-    private async Task<string> RunAsync(params string[] commands) => $"{(await Contents.RunAsync(node.Port, commands))[^1]}";
-
-    private Task<string[]> ContentsAsync(int? port = null, string release = "") =>
-        Contents.OfAsync([port ?? node.Port], exactTimes: release != "redis-6.2");
 
     private async Task EvictAllAsync()
     {
@@ -347,19 +306,12 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         await RunAsync("CONFIG SET maxmemory 0 maxmemory-policy noeviction");
     }
 
-    private string AppendOnlyFile(params string[] commands)
-    {
-        string file = Path.Combine(_folder.Path, "appendonly.aof");
-        File.WriteAllBytes(file, [.. "#TS:1\r\n"u8, .. commands.SelectMany(command => RespChannel.Encode([.. command.Split(' ')]))]);
-        return file;
-    }
-
     private async Task<string[]> GoesInAndOutAsync(RedisServer source, string file, string release, string format)
     {
         await InitializeAsync();
         await ImportAsync(0, "imported", file);
         string[] expected = await ContentsAsync(source.Port, release);
-        Contents.AssertEqual(expected, await ContentsAsync(node.Port, release));
+        Contents.AssertEqual(expected, await ContentsAsync(Port, release));
         await ExportAsync(format);
         using var back = await RedisServer.StartAsync(release, Exported, "--sanitize-dump-payload", "yes");
         Contents.AssertEqual(expected, await ContentsAsync(back.Port, release));
@@ -377,26 +329,5 @@ public sealed class MoveTests(MoveTests.RunningNode node) : IClassFixture<MoveTe
         }
 
         public override void EndPart() => betweenParts();
-    }
-
-    public sealed class RunningNode : IAsyncLifetime
-    {
-        private readonly Folder _folder = new();
-        private NodeProcess _process = null!;
-
-        public int Port { get; private set; }
-
-        public async Task InitializeAsync()
-        {
-            _process = NodeProcess.StartNode(_folder.Path, "cluster.shards=3", "cluster.write-timeout=30s");
-            Port = (await _process.ReadyAsync()).Resp.Port;
-        }
-
-        public Task DisposeAsync()
-        {
-            _process.Dispose();
-            _folder.Dispose();
-            return Task.CompletedTask;
-        }
     }
 }

@@ -9,7 +9,7 @@ namespace Cluster.Node.Tests.Resharding;
 /// <summary>Each test has a node of its own, with three shards.</summary>
 public sealed class ReshardedImportTests : IAsyncLifetime
 {
-    private readonly MoveTests.RunningNode _node = new();
+    private readonly RunningNode _node = new();
     private readonly Folder _folder = new();
 
     private string Address => $"127.0.0.1:{_node.Port}";

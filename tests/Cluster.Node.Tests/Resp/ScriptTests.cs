@@ -117,6 +117,28 @@ public sealed class ScriptTests : IAsyncLifetime
         Assert.StartsWith("-ERR Script attempted to access a non local key", refusal);
     }
 
+    [Theory, Trait("Guarantee", "G35")]
+    [InlineData("'set','b',1"), InlineData("'sort','a','by','{b}*'"), InlineData("'dbsize'"), InlineData("'randomkey'")]
+    public async Task A_script_that_needs_another_shard_changes_nothing_although_it_catches_the_error(string call)
+    {
+        await _client.CallAsync("RPUSH", "a", "1");
+        string script = $"for i = 1, 2 do redis.call(i == 1 and 'rpush' or 'del', 'a', 'a') pcall(redis.pcall, {call}) end";
+        Assert.Matches("^-.*(shard|non local)", await _client.CallAsync("EVAL", script, "1", "a"));
+        Assert.Equal(":1", await _client.CallAsync("LLEN", "a"));
+    }
+
+    [Theory, Trait("Guarantee", "G35")]
+    [InlineData("MSET a 1 b 1"), InlineData("RENAME a b"), InlineData("EVAL redis.pcall('get','b') 0")]
+    [InlineData("SCRIPT FLUSH"), InlineData("FUNCTION FLUSH")]
+    public async Task A_transaction_changes_nothing_if_one_of_its_commands_needs_another_shard(string command)
+    {
+        await _client.CallAsync("MULTI");
+        await _client.CallAsync("INCR", "a");
+        Assert.Equal("+QUEUED", await _client.CallAsync(command.Split(' ')));
+        Assert.StartsWith("-", await _client.CallAsync("EXEC"));
+        Assert.Equal(":0", await _client.CallAsync("EXISTS", "a"));
+    }
+
     [Fact]
     public async Task A_script_without_keys_joins_the_shard_of_its_transaction()
     {

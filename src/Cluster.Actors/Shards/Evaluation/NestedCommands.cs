@@ -87,8 +87,9 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
 
         foreach (int key in command.Keys.Find(arguments, _keys))
         {
-            if (!staged.Owns(arguments[key]))
-                return "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}";
+            if (staged.Owns(arguments[key])) continue;
+            throw CommandLimitException.AnotherShard(
+                "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}");
         }
 
         return command.AddsData && staged.Keyspace.RefusesData ? MemoryRules.Full : null;

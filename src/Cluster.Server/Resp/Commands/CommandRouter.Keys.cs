@@ -8,8 +8,8 @@ internal sealed partial class CommandRouter
 {
     private List<int> _keys = [];
 
-    public static ReadOnlySpan<byte> CrossShard =>
-        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole"u8;
+    public const string CrossShard =
+        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole";
 
     /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
     public List<int> KeysOf(CommandInfo command, CommandArguments arguments)
@@ -40,7 +40,7 @@ internal sealed partial class CommandRouter
         var keys = KeysOf(command, arguments);
         if (!AreOfOneShard(keys, arguments))
         {
-            Fail(CrossShard);
+            FailWhole(CrossShard);
             return;
         }
 
@@ -115,7 +115,7 @@ internal sealed partial class CommandRouter
     {
         if (!AreOfOneShard(keys.Find(arguments, _keys), arguments))
         {
-            Fail(CrossShard);
+            FailWhole(CrossShard);
             return;
         }
 

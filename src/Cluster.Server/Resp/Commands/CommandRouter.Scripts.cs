@@ -21,7 +21,7 @@ internal sealed partial class CommandRouter
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
         if (_collecting || bytes * Map.Serving.Length > 4L * RespLimits.CommandBytesMax)
         {
-            Fail(_collecting ? "ERR Command not allowed inside a transaction"u8 : "ERR the command is too large to go to every shard"u8);
+            FailWhole(_collecting ? "ERR Command not allowed inside a transaction" : "ERR the command is too large to go to every shard");
             return false;
         }
 

@@ -25,7 +25,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     // Set while a transaction's commands are collected. Its shard is None before the first key.
     private bool _collecting;
     private int _collectedShard;
-    private bool _collectedMore;
+    private string? _collectedRefusal;
 
     public RespServices Services => services;
 
@@ -111,16 +111,16 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     }
 
     /// <summary>
-    /// Runs the queued commands' handlers into a nested round. Returns false if the keys span shards. <paramref name="shard"/> is -1 if
-    /// there is no key.
+    /// Runs the queued commands' handlers into a nested round. Returns the error for EXEC if they need several shards.
+    /// <paramref name="shard"/> is -1 if there is no key.
     /// </summary>
-    public bool Collect(ClientTransaction transaction, ReplyRound commands, out int shard)
+    public string? Collect(ClientTransaction transaction, ReplyRound commands, out int shard)
     {
         var round = _round;
         _round = commands;
         _collecting = true;
         _collectedShard = None;
-        _collectedMore = false;
+        _collectedRefusal = null;
         bool lacksDatabase = session.LacksDatabase, postpones = false;
         try
         {
@@ -153,7 +153,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         }
 
         shard = _collectedShard;
-        return !_collectedMore;
+        return _collectedRefusal;
     }
 
     /// <summary>A postponed SLOWLOG RESET keeps the entries from here on, such as those of clients that its transaction woke.</summary>
@@ -207,6 +207,13 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round.EndLocal(from);
     }
 
+    /// <summary>For a command that needs several shards. One Redis would run it, so its transaction must not run without it.</summary>
+    public void FailWhole(string error)
+    {
+        if (_collecting) _collectedRefusal ??= error;
+        Fail(error);
+    }
+
     public void Ok() => Local("+OK\r\n"u8);
 
     /// <summary>Adds an immediate, RESP-encoded reply.</summary>
@@ -254,7 +261,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
                 _round.NewBatch(shard, readOnly: false, session.Policy);
             }
 
-            _collectedMore |= shard != _collectedShard;
+            if (shard != _collectedShard) _collectedRefusal ??= CrossShard;
             return 0;
         }
 

@@ -28,7 +28,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
         if (!router.TryLevel(FeatureLevels.Collections)) return;
         if (router.IsCollecting)
         {
-            router.Fail("ERR Command not allowed inside a transaction"u8);
+            router.FailWhole("ERR Command not allowed inside a transaction");
             return;
         }
 

@@ -104,7 +104,7 @@ internal static class TransactionCommands
     private static void Run(CommandRouter router, ClientTransaction transaction)
     {
         var commands = ReplyRound.RentNested(router.Round.Protocol);
-        bool isOneShard = router.Collect(transaction, commands, out int shard);
+        string? refusal = router.Collect(transaction, commands, out int shard);
         if (commands.LocalLength > ClientTransaction.BytesMax)
         {
             commands.ReturnNested();
@@ -116,13 +116,13 @@ internal static class TransactionCommands
         {
             int other = router.ShardOf(watched.Database, watched.Key);
             if (shard < 0) shard = other;
-            isOneShard &= shard == other;
+            if (shard != other) refusal ??= CommandRouter.CrossShard;
         }
 
-        if (!isOneShard)
+        if (refusal is not null)
         {
             commands.ReturnNested();
-            router.Fail(CommandRouter.CrossShard);
+            router.Fail(refusal);
             return;
         }
 

@@ -1,4 +1,6 @@
+using System.Collections;
 using System.Globalization;
+using System.Text;
 using static Cluster.Commands.DumpFormatException;
 
 namespace Cluster.Commands;
@@ -6,6 +8,10 @@ namespace Cluster.Commands;
 /// <summary>What a record of an RDB file begins with, unless it is a key.</summary>
 internal enum RdbCode : byte
 {
+    // Redis Enterprise writes these two, each with one number.
+    EnterpriseIdleTime = 107,
+    EnterpriseHint = 121,
+    ValkeySlotImport = 243,
     SlotSizes = 244,
     Library = 245,
     ModuleData = 247,
@@ -59,6 +65,7 @@ internal sealed class RdbReader
     private readonly DumpReader _values = new(keys: null);
     private readonly ByteBuffer _name = new(), _text = new();
     private readonly int _version;
+    private BitArray? _arriving;
     private long _database;
 
     public RdbReader(ByteSource source)
@@ -71,6 +78,9 @@ internal sealed class RdbReader
     }
 
     public static bool IsAt(ByteSource source) => source.Peek(5).SequenceEqual("REDIS"u8) || source.Peek(6).SequenceEqual("VALKEY"u8);
+
+    /// <summary>Whether another master was still sending the key's hash slot to the server, and so had the key that counts.</summary>
+    public bool IsArriving(ReadOnlySpan<byte> key) => _arriving?[HashSlot.Of(key)] == true;
 
     /// <summary>Returns false at the end, if the checksum is right. After a key the caller must read its value.</summary>
     public bool TryNext(out RdbItem item)
@@ -95,11 +105,19 @@ internal sealed class RdbReader
                 case RdbCode.Frequency:
                     input.Byte();
                     continue;
-                case (RdbCode.IdleTime or RdbCode.Sizes or RdbCode.SlotSizes) and var hint:
-                    for (int left = hint == RdbCode.IdleTime ? 1 : hint == RdbCode.Sizes ? 2 : 3; left > 0; left--) input.Length();
+                case RdbCode.IdleTime or RdbCode.EnterpriseIdleTime or RdbCode.EnterpriseHint:
+                    input.Length();
+                    continue;
+                case (RdbCode.Sizes or RdbCode.SlotSizes) and var hint:
+                    for (int left = hint == RdbCode.Sizes ? 2 : 3; left > 0; left--) input.Length();
+                    continue;
+                case RdbCode.ValkeySlotImport when _version >= DumpFormat.Valkey9:
+                    input.String(_text);
+                    for (ulong left = input.Length(); left > 0; left--) AddArriving(input.Length(), input.Length());
                     continue;
                 case RdbCode.Property:
                     item = new() { Kind = RdbItemKind.Property, Name = input.String(_name), Text = input.String(_text) };
+                    if (item.Name.SequenceEqual("cluster-asm-task"u8)) ReadMigration(Encoding.ASCII.GetString(item.Text));
                     break;
                 case RdbCode.Library:
                     item = new() { Kind = RdbItemKind.Library, Text = input.String(_text) };
@@ -134,6 +152,24 @@ internal sealed class RdbReader
         var input = new DumpInput(_source);
         text = input.String(_text);
         return !input.HasSkipped;
+    }
+
+    /// <summary>Redis describes a migration as `id:from:to:import:state:1-5 9-9`.</summary>
+    private void ReadMigration(string task)
+    {
+        if (task.Split(':', 7) is not [_, _, _, "import", not "completed", var ranges, ..]) return;
+        foreach (string[] range in ranges.Split(' ', HashSlot.Count).Select(range => range.Split('-', 2)))
+        {
+            ThrowUnless(ulong.TryParse(range[0], out ulong first) & ulong.TryParse(range[^1], out ulong last));
+            AddArriving(first, last);
+        }
+    }
+
+    private void AddArriving(ulong first, ulong last)
+    {
+        ThrowUnless(first <= last && last < HashSlot.Count);
+        _arriving ??= new BitArray(HashSlot.Count);
+        for (ulong slot = first; slot <= last; slot++) _arriving[(int)slot] = true;
     }
 
     /// <summary>A module's id holds nine letters of six bits. Its data is a series of numbers and strings, each after its kind.</summary>

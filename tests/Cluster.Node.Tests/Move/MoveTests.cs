@@ -100,7 +100,7 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
         {
             using var claim = new ImportClaim(cluster, options, _ => true);
             using var lane = new Lane(claim, ImportClaim.FirstLane);
-            var replay = new CommandReplay(lane, options.Map);
+            var replay = new CommandReplay(lane, options);
             long end = Math.Min(sent.Length, offset + random.Next(1, 20));
             for (offset = lane.Shards.Min(shard => shard.Note.Offset); offset < end;)
             {

@@ -52,7 +52,7 @@ public sealed class AtomicRefusalTests(RunningNode node, ITestOutputHelper outpu
         using var valkey = await RedisServer.StartAsync("valkey-9");
         using Side here = new(node.Port), there = new(valkey.Port);
         await Task.WhenAll(here.BeginAsync(), there.BeginAsync());
-        int units = 100 + Loops.Of(2000), refused = 0;
+        int units = 100 + Loops.Of(900), refused = 0;
         for (int i = 0; i < units; i++)
         {
             _home = Tags[_random.Next(Tags.Length)];

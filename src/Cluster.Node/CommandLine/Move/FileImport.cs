@@ -38,7 +38,7 @@ internal static class FileImport
         lane.ForgetPositions();
         try
         {
-            files.Read("importing", loader, new CommandReplay(lane, options.Map), done, options);
+            files.Read("importing", loader, new CommandReplay(lane, options), done, options);
             lane.Drain();
         }
         catch (MoveException e)

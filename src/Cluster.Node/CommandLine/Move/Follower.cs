@@ -2,7 +2,6 @@ namespace Cluster.Node.CommandLine.Move;
 
 /// <summary>Copies one master if need be, and then runs its commands, on a thread of its own. It ends with its connection.</summary>
 internal sealed class Follower(ReplicaConnection connection, SourceNode master, Lane lane, Inventory found, ImportOptions options)
-    : IDisposable
 {
     /// <summary>After a break the source must still have the commands of this much time before it.</summary>
     private const int SaveMillis = 200;
@@ -26,17 +25,16 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
 
     public void Acknowledge() => connection.Acknowledge(Committed);
 
-    public void Dispose() => connection.Dispose();
-
     private void Run(Guid copy)
     {
         var at = lane.Shards.MinBy(shard => shard.Note.Offset)!.Note;
         at = at.Copy != copy
-            ? connection.Copy(new KeyLoader(lane, StepOptions.HoldsExpiry), found, options) with { Copy = copy }
+            ? connection.Copy(new KeyLoader(lane, StepOptions.HoldsExpiry), found) with { Copy = copy, LeftOut = found.LeftOut.ToNote() }
             : at with { History = connection.TryContinue(at) ?? throw new StaleCopyException($"the backlog of {Address} has run out") };
+        found.LeftOut.AddFrom(at.LeftOut);
         var input = connection.Input;
-        var commands = new CommandReader(input, found, options.Map, options.Shards) { Selected = at.Selected };
-        var replay = new CommandReplay(lane, options.Map, master.SlotSet());
+        var commands = new CommandReader(input, found, options.Map, options.Shards, master.SlotSet()) { Selected = at.Selected };
+        var replay = new CommandReplay(lane, options, master.SlotSet());
         long origin = at.Offset - input.Offset, savedAt = 0, heardAt = Environment.TickCount64;
         // Before the furthest shard's position, the shards together show no state that the source ever had.
         long furthest = lane.Shards.Max(shard => shard.Note.Offset);
@@ -51,7 +49,8 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
             if (input.Arrives(SaveMillis / 4))
             {
                 var command = commands.Next();
-                replay.Run(command, commands.Arguments, at = at with { Offset = origin + input.Offset, Selected = commands.Selected });
+                at = at with { Offset = origin + input.Offset, Selected = commands.Selected, LeftOut = found.LeftOut.ToNote() };
+                replay.Run(command, commands.Arguments, at);
                 heardAt = Environment.TickCount64;
             }
             else if (Environment.TickCount64 - heardAt > RespChannel.PatienceMillis) throw new IOException($"{Address} is silent");

@@ -45,8 +45,9 @@ internal sealed class ImportVerb
     {
         foreach (var master in servers.FirstMasters())
         {
-            using var connection = new ReplicaConnection(servers.Address, master.Address);
-            connection.Copy(keys, found, options);
+            using var connection = new ReplicaConnection(servers.Address, master, options);
+            ReplicaConnection.AskForCopies(connection);
+            connection.Copy(keys, found);
         }
     }
 
@@ -97,7 +98,7 @@ internal sealed class ImportVerb
         {
             using var signals = new StopSignals(HangUp.Stops);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var running = MoveAction.RunAsync(parsed, log => Run(parsed, log, stop.Token), () => _move is null ? ""
+            var running = MoveAction.RunAsync(parsed, log => Run(parsed, log, stop.Token), () => _move is not { HasBegun: true } ? ""
                 : "Until a move is finished, its keys do not expire: run the command again, or `cluster import --finish`");
             var signal = signals.Received.ReadAsync(CancellationToken.None).AsTask();
             if (await Task.WhenAny(running, signal).ConfigureAwait(false) == signal

@@ -14,10 +14,14 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     private const int CopiesMax = 3;
 
     private readonly List<Lane> _lanes = [];
+    private readonly List<ReplicaConnection> _connections = [];
     private readonly List<Follower> _followers = [];
     private volatile bool _isInStep, _ends;
     private bool _hasCopied;
     private int _copies;
+
+    /// <summary>The cluster has an unfinished move, of this run or an earlier one.</summary>
+    public bool HasBegun { get; private set; }
 
     /// <summary>Asks it to take the source's last commands and finish. Returns false if it is too far behind. Any thread.</summary>
     public bool TryEnd() => _isInStep && (_ends = true);
@@ -42,12 +46,14 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     {
         using var claim = new ImportClaim(cluster, options,
             record => record.Map == $"{options.Map}" && (record.Source == source.Address.Seed || IsSuccessor(first, record)));
+        HasBegun = claim.Record.Source is not null;
         for (string? failure = null; !claim.Record.IsFinishing; options.Stop.WaitHandle.WaitOne(RoundMillis))
         {
             try
             {
                 options.Stop.ThrowIfCancellationRequested();
                 var masters = source.Masters();
+                foreach (var master in masters) _connections.Add(new ReplicaConnection(source.Address, master, options));
                 Prepare(claim, masters, stale);
                 (stale, failure) = (null, null);
                 Follow(claim, masters);
@@ -68,6 +74,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             }
             finally
             {
+                Disconnect();
                 _lanes.ForEach(lane => lane.Dispose());
                 _lanes.Clear();
             }
@@ -78,6 +85,12 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     }
 
     private static bool IsCopied(Lane lane, ImportClaim claim) => lane.Shards[0].Note.Copy == claim.Record.Copy;
+
+    private void Disconnect()
+    {
+        _connections.ForEach(connection => connection.Dispose());
+        _connections.Clear();
+    }
 
     /// <summary>Whether the source of the record now has this address, as after a failover.</summary>
     private bool IsSuccessor(SourceNode master, MoveRecord record)
@@ -114,7 +127,12 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
         var used = masters.SelectMany(master => master.Databases).Distinct().ToList();
         if (!options.IsPartial && used.FindAll(database => options.Map.Of(database) is null) is [var homeless, ..])
             throw new NodeRefusedException(DatabaseMap.Homeless(homeless));
-        claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), used.Select(options.Map.Of).OfType<int>());
+        int[] databases = [.. used.Select(options.Map.Of).OfType<int>()];
+        // Either side may refuse. So the source takes no snapshot, and the cluster deletes no key, before the other has agreed.
+        claim.CheckCopy(databases);
+        ReplicaConnection.AskForCopies(_connections);
+        HasBegun = true;
+        claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), databases);
         _lanes.ForEach(lane => lane.ForgetPositions());
         _hasCopied = true;
         options.Log.Say(record.Source is null ? $"copying {string.Join(", ", masters.Select(m => m.Address))}" : $"copying again: {stale}");
@@ -128,7 +146,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
         {
             for (int i = 0; i < masters.Length; i++)
             {
-                _followers.Add(new(new ReplicaConnection(source.Address, masters[i].Address), masters[i], _lanes[i], found[i], options));
+                _followers.Add(new(_connections[i], masters[i], _lanes[i], found[i], options));
                 _followers[i].Start(claim.Record.Copy);
             }
 
@@ -140,7 +158,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
         }
 
         _isInStep = false;
-        _followers.ForEach(follower => follower.Dispose());
+        Disconnect();
         var all = Task.WhenAll(_followers.Select(follower => follower.Running));
         Task.WaitAny(all);
         _followers.Clear();

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Runtime.InteropServices;
 using Cluster.Node.Resp;
 
@@ -7,13 +8,15 @@ namespace Cluster.Node.CommandLine.Move;
 /// Reads the commands of an append-only file or of a replication stream, which have the same form. It takes care of those that change no
 /// data, and notes those that a cluster cannot run.
 /// </summary>
-internal sealed class CommandReader(ByteSource source, Inventory found, DatabaseMap map, ShardMap shards)
+/// <param name="slots">Those of the master of a Redis Cluster that sends the commands.</param>
+internal sealed class CommandReader(ByteSource source, Inventory found, DatabaseMap map, ShardMap shards, BitArray? slots = null)
 {
     /// <summary>A batch adds a little to each command.</summary>
     private const int ArgumentsMax = RespLimits.ArgumentsMax - (1 << 16), BytesMax = RespLimits.CommandBytesMax - (20 << 20);
 
     private readonly ByteBuffer _bytes = new();
     private readonly List<ArgumentRange> _ranges = [];
+    private readonly List<int> _keys = [];
     private readonly OptionCheck _options = new();
 
     /// <summary>By the source's numbers.</summary>
@@ -48,12 +51,17 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
         else if (!ChangesNoData(arguments))
         {
             var command = DataCommands.Find(arguments[0]);
-            if ((fits ? ObstacleOf(command, arguments) : $"the command {arguments.Text(0)} is too large") is not { } cause)
+            if (IsOfMigration(command, arguments)) return null;
+            string? cause = fits ? ObstacleOf(command, arguments) : $"the command {arguments.Text(0)} is too large";
+            if (cause is null && found.LeftOut.TryPass(command!, arguments, Selected))
             {
                 found.Commands++;
                 return command;
             }
 
+            cause ??= "its command depends on a value or command that is left out";
+            if (!TryLeaveOut(command, arguments, fits))
+                throw new ObstacleException($"{cause}. Even --partial cannot go past it, because it may have changed any key");
             found.Refuse(cause, arguments[Math.Min(1, arguments.Count - 1)]);
         }
 
@@ -64,9 +72,47 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
 
     private static long SizeIn(ReadOnlySpan<byte> line, char kind) => line.StartsWith((byte)kind) ? NumberOf(line[1..]) : throw Malformed();
 
-    /// <summary>PFCOUNT is sent for the count that it caches.</summary>
+    /// <summary>PFCOUNT is sent for the count that it caches. The last two concern only what XADD IDMP remembers.</summary>
     private static bool ChangesNoData(CommandArguments command) => command.Is(0, "PING"u8) || command.Is(0, "REPLCONF"u8)
-        || command.Is(0, "PUBLISH"u8) || command.Is(0, "SPUBLISH"u8) || command.Is(0, "PFCOUNT"u8);
+        || command.Is(0, "PUBLISH"u8) || command.Is(0, "SPUBLISH"u8) || command.Is(0, "PFCOUNT"u8)
+        || command.Is(0, "XCFGSET"u8) || command.Is(0, "XIDMPRECORD"u8);
+
+    private static bool IsCluster(CommandArguments command, ReadOnlySpan<byte> subcommand) =>
+        command.Count > 1 && command.Is(0, "CLUSTER"u8) && command.Is(1, subcommand);
+
+    /// <summary>
+    /// Whether no command that a cluster runs depends on this unknown one. Modules, vector sets and arrays have types of their own, whose
+    /// keys never come. XNACK changes only the owner of pending entries.
+    /// </summary>
+    private static bool StandsAlone(CommandArguments command) => command[0].Contains((byte)'.') || IsCluster(command, "SYNCSLOTS"u8)
+        || command.Text(0).ToUpperInvariant() is "VADD" or "VREM" or "VSETATTR" or "XNACK"
+            or "ARDEL" or "ARDELRANGE" or "ARINSERT" or "ARMSET" or "ARRING" or "ARSEEK" or "ARSET";
+
+    /// <summary>
+    /// A master also sends the keys of a slot that it is receiving, and deletes them if that is cancelled. Only the owner's count.
+    /// </summary>
+    /// <exception cref="StaleCopyException">Keys have got another owner, whose commands have no order with the first one's.</exception>
+    private bool IsOfMigration(DataCommand? command, CommandArguments arguments)
+    {
+        if (slots is null) return false;
+        bool isStep = IsCluster(arguments, "SYNCSLOTS"u8) || IsCluster(arguments, "SETSLOT"u8);
+        if (command?.Name == "restore-asking" || (isStep && arguments.Count > 4 && arguments.Is(4, "SUCCESS"u8)))
+            throw new StaleCopyException("keys have moved between the source's masters");
+        if (arguments.Is(0, "TRIMSLOTS"u8) || IsCluster(arguments, "FLUSHSLOT"u8))
+            throw new StaleCopyException("a master has dropped the keys of some hash slots");
+        return isStep || (command?.Keys.Find(arguments, _keys) is [var key, ..] && !slots[HashSlot.Of(arguments[key])]);
+    }
+
+    /// <summary>Notes the keys that the command would have changed. Returns false if they are unknown.</summary>
+    private bool TryLeaveOut(DataCommand? command, CommandArguments arguments, bool fits)
+    {
+        if (command is null) return StandsAlone(arguments) || map.Of(Selected) is null;
+        if (fits ? !command.Accepts(arguments.Count) : !command.Keys.IsSingle || arguments.Count < DatabasesIn(command, arguments).End)
+            return false;
+        if (command.Name == "swapdb") return map.Of(NumberOf(arguments[1])) is null && map.Of(NumberOf(arguments[2])) is null;
+        found.LeftOut.AddChangedBy(command, arguments, Selected, map);
+        return true;
+    }
 
     private string? ObstacleOf(DataCommand? command, CommandArguments arguments)
     {

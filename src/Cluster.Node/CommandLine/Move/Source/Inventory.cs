@@ -18,6 +18,8 @@ internal sealed class Inventory(bool isStrict = false)
     /// <summary>Redis 8 stores some even if no module is used, so it is no obstacle.</summary>
     public string? ModuleData { get; set; }
 
+    public LeftOutKeys LeftOut { get; } = new();
+
     public bool HasObstacles => _obstacles.Count > 0;
 
     public void Refuse(string cause, ReadOnlySpan<byte> key)
@@ -42,5 +44,6 @@ internal sealed class Inventory(bool isStrict = false)
         if (ModuleData is not null) log.Say($"the settings and indexes of modules, such as {ModuleData}, stay behind");
         foreach (var (cause, (count, first)) in _obstacles)
             log.Say($"cannot come: {first}{(count > 1 ? $" and {count - 1} more" : "")}: {cause}");
+        LeftOut.Report(log);
     }
 }

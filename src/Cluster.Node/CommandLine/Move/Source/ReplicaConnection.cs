@@ -1,32 +1,46 @@
 namespace Cluster.Node.CommandLine.Move;
 
 /// <summary>A connection on which a source treats the importer as its replica. One thread reads, and another may acknowledge.</summary>
-internal sealed class ReplicaConnection(SourceAddress source, string node) : IDisposable
+internal sealed class ReplicaConnection(SourceAddress source, SourceNode master, ImportOptions options) : IDisposable
 {
-    private readonly RespChannel _channel = source.Connect(node);
+    private readonly RespChannel _channel = source.Connect(master.Address);
     private readonly Lock _writing = new();
+    private SourcePosition _agreed;
 
     public ByteSource Input => _channel.Input;
 
     /// <summary>Asks for the commands after a position. Returns the source's present history, or null if it has dropped them.</summary>
-    public string? TryContinue(SourcePosition after) =>
-        Synchronize(after.History!, after.Offset + 1) is ["+CONTINUE", .. var rest] ? rest.FirstOrDefault(after.History) : null;
-
-    /// <summary>Asks for a snapshot and reads it. Returns its position.</summary>
-    public SourcePosition Copy(KeySink keys, Inventory found, ImportOptions options)
+    public string? TryContinue(SourcePosition after)
     {
-        if (Synchronize("?", -1) is not ["+FULLRESYNC", var history, var digits, ..] || !long.TryParse(digits, out long offset)
-            || NextLine() is not ['$', .. var size])
+        Synchronize(after.History!, after.Offset + 1);
+        return NextLine().Split(' ') is ["+CONTINUE", .. var rest] ? rest.FirstOrDefault(after.History) : null;
+    }
+
+    /// <summary>Returns when each master has begun a snapshot. They may wait for some seconds first, so all are asked at once.</summary>
+    public static void AskForCopies(params IReadOnlyList<ReplicaConnection> connections)
+    {
+        try
         {
-            throw new MoveException($"{node} does not answer PSYNC as Redis does");
+            foreach (var connection in connections) connection.Synchronize("?", -1);
+            foreach (var connection in connections) connection.ReadAgreement();
         }
+        catch (MoveException e)
+        {
+            throw new MoveException($"{e.Message.TrimEnd('.', ' ')}. No key was changed. If PSYNC is forbidden there, import a backup");
+        }
+    }
+
+    /// <summary>Reads the snapshot that was asked for. Returns its position.</summary>
+    public SourcePosition Copy(KeySink keys, Inventory found)
+    {
+        if (NextLine() is not ['$', .. var size]) throw NotAsRedis();
 
         // It announces either its size or a mark that will follow it.
-        long start = Input.Offset, selected = Snapshot.Read(Input, keys, found, options);
+        long start = Input.Offset, selected = Snapshot.Read(Input, keys, found, options, master.SlotSet());
         DumpFormatException.ThrowUnless(size.StartsWith("EOF:", StringComparison.Ordinal)
             ? System.Text.Ascii.Equals(Input.Take(size.Length - 4), size.AsSpan(4))
             : size == $"{Input.Offset - start}");
-        return new SourcePosition(Guid.Empty, history, offset, selected);
+        return _agreed with { Selected = selected };
     }
 
     /// <param name="offset">Null during the copy, when the source only needs a sign of life.</param>
@@ -43,28 +57,33 @@ internal sealed class ReplicaConnection(SourceAddress source, string node) : IDi
         catch (NotSupportedException e)
         {
             // A buffered stream says this when another thread has closed its socket.
-            throw new IOException($"the connection to {node} is closed", e);
+            throw new IOException($"the connection to {master.Address} is closed", e);
         }
     }
 
-    private string[] Synchronize(string history, long offset)
+    private MoveException NotAsRedis() => new($"{master.Address} does not answer PSYNC as Redis does");
+
+    private void ReadAgreement() =>
+        _agreed = NextLine().Split(' ') is ["+FULLRESYNC", var history, var digits, ..] && long.TryParse(digits, out long offset)
+            ? new SourcePosition { History = history, Offset = offset }
+            : throw NotAsRedis();
+
+    private void Synchronize(string history, long offset)
     {
         Write(RespChannel.Encode(["REPLCONF", "capa", "eof", "capa", "psync2"]));
         // Releases before 3.2 know no capabilities, and need none. Without the permission no acknowledgement would count.
-        if (_channel.ReadLine() is ['-', 'N', ..] refusal) throw SourceAddress.Refusal(node, refusal[1..]);
+        if (_channel.ReadLine() is ['-', 'N', ..] refusal) throw SourceAddress.Refusal(master.Address, refusal[1..]);
         // Valkey sends expiring fields only to a replica that says that it reads them. Redis refuses the option.
         Write(RespChannel.Encode(["REPLCONF", "version", "9.1.0"]));
         _channel.ReadLine();
         Write(RespChannel.Encode(["PSYNC", history, offset]));
-        return NextLine().Split(' ');
     }
 
     /// <summary>The source sends empty lines while it prepares.</summary>
     private string NextLine()
     {
         string line;
-        do line = _channel.ReadLine();
-        while (line == "");
-        return line[0] == '-' ? throw SourceAddress.Refusal(node, line[1..]) : line;
+        while ((line = _channel.ReadLine()) == "") options.Stop.ThrowIfCancellationRequested();
+        return line[0] == '-' ? throw SourceAddress.Refusal(master.Address, line[1..]) : line;
     }
 }

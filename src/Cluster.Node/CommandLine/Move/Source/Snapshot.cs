@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Text;
 using Cluster.Storage.Keys;
 
@@ -7,7 +8,8 @@ namespace Cluster.Node.CommandLine.Move;
 internal static class Snapshot
 {
     /// <summary>Returns the database that is selected for the commands after it.</summary>
-    public static long Read(ByteSource source, KeySink sink, Inventory found, ImportOptions options)
+    /// <param name="slots">Those of the master of a Redis Cluster that sends it. The other masters are read too.</param>
+    public static long Read(ByteSource source, KeySink sink, Inventory found, ImportOptions options, BitArray? slots = null)
     {
         long selected = 0;
         for (var reader = new RdbReader(source); reader.TryNext(out var item);)
@@ -15,6 +17,10 @@ internal static class Snapshot
             options.Stop.ThrowIfCancellationRequested();
             switch (item.Kind)
             {
+                case RdbItemKind.Key when reader.IsArriving(item.Name) && slots?.Get(HashSlot.Of(item.Name)) != true:
+                    if (slots is null) LeaveOut(item, "its hash slot was still arriving from another master, whose file has it", found);
+                    reader.TryReadValue(item.Type, KeySink.Nowhere);
+                    break;
                 case RdbItemKind.Key:
                     ReadKey(reader, item, sink, found, options.Map.Of(item.Database));
                     break;
@@ -37,6 +43,12 @@ internal static class Snapshot
         return selected;
     }
 
+    private static void LeaveOut(in RdbItem key, string cause, Inventory found)
+    {
+        found.Refuse(cause, key.Name);
+        found.LeftOut.Add(key.Database, key.Name);
+    }
+
     private static void ReadKey(RdbReader reader, in RdbItem item, KeySink sink, Inventory found, int? database)
     {
         if (database is null || item.Name.Length > KeyOperationFormat.KeyBytesMax)
@@ -52,7 +64,7 @@ internal static class Snapshot
         else
         {
             sink.Abandon();
-            found.Refuse("a string or element may have at most 64 MiB", item.Name);
+            LeaveOut(item, "a string or element may have at most 64 MiB", found);
             return;
         }
 

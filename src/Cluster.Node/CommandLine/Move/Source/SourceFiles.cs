@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 using Cluster.Node.Resp;
 
@@ -14,6 +15,7 @@ internal sealed class SourceFiles : IDisposable
     private readonly Dictionary<FileStream, long> _ends = [];
 
     private ByteSource? _current;
+    private FileStream? _damaged;
     private long _passed;
 
     public SourceFiles(string path)
@@ -47,32 +49,64 @@ internal sealed class SourceFiles : IDisposable
     public void Read(string activity, KeySink keys, CommandReplay? replay, Inventory found, ImportOptions options)
     {
         (_passed, _current) = (0, null);
+        string total = _files.Exists(IsPacked) ? "" : $" of {Bytes >> 20}";
         using var progress = new Timer(
-            _ => options.Log.Show($"{activity}: {(_passed + _current?.Offset ?? 0) >> 20} of {Bytes >> 20} MiB"), null, 250, 250);
+            _ => options.Log.Show($"{activity}: {(_passed + _current?.Offset ?? 0) >> 20}{total} MiB"), null, 250, 250);
         foreach (var file in _files)
         {
+            using var unpacked = IsPacked(file) ? new GZipStream(file, CompressionMode.Decompress, leaveOpen: true) : null;
             file.Position = 0;
-            var source = _current = new ByteSource(file);
+            var source = _current = new ByteSource(unpacked ?? (Stream)file);
             try
             {
-                if (RdbReader.IsAt(source)) Snapshot.Read(source, keys, found, options);
-                else if (source.Peek(2) is [0x1f, 0x8b]) throw new DumpFormatException("it is compressed: unpack it with gunzip");
+                if (RdbReader.IsAt(source))
+                {
+                    Snapshot.Read(source, keys, found, options);
+                    // In an append-only file, zeros are commands that a crash has lost.
+                    if (!file.Name.EndsWith(".aof", StringComparison.Ordinal)) SkipPadding(source);
+                }
                 else if (source.Peek(1) is not ([] or [(byte)'*' or (byte)'#']) || (Bytes == 0 && _files.Count == 1))
                     throw new DumpFormatException("it is neither an RDB file nor an append-only file");
-                ReadCommands(file, source, replay, found, options);
+
+                if (unpacked is null) ReadCommands(file, source, replay, found, options);
+                // GZipStream does not notice a missing end, and only an RDB file has one of its own.
+                else if (source.Offset == 0 || !source.Peek(1).IsEmpty)
+                    throw new DumpFormatException("it is compressed, and not just an RDB file: unpack it with gunzip");
             }
-            catch (Exception e) when (e is DumpFormatException or EndOfStreamException or CommandLimitException)
+            catch (Exception e) when (e is DumpFormatException or EndOfStreamException or CommandLimitException or InvalidDataException
+                || (e is ObstacleException && replay is null))
             {
                 keys.Abandon();
-                Damage ??= $"{file.Name} cannot be read at offset {source.Offset}: {e.Message}";
-                return;
+                Damage ??= $"{file.Name} cannot be read at offset {source.Offset}: " + e switch
+                {
+                    EndOfStreamException => "the file ends too early",
+                    InvalidDataException => "its compressed data is damaged",
+                    _ => e.Message,
+                };
+                _damaged = file;
             }
 
+            // A later pass stops before a damaged command. The next file's commands must not follow that gap.
+            if (file == _damaged) return;
             _passed += source.Offset;
         }
     }
 
     public void Dispose() => _files.ForEach(file => file.Dispose());
+
+    private static bool IsPacked(FileStream file)
+    {
+        file.Position = 0;
+        return file.ReadByte() == 0x1f && file.ReadByte() == 0x8b;
+    }
+
+    /// <summary>Azure exports a page blob, which is filled up with zeros.</summary>
+    private static void SkipPadding(ByteSource source)
+    {
+        if (source.Peek(1) is not [0]) return;
+        while (source.Peek(ByteSource.BufferBytes).Length is > 0 and var length)
+            if (source.Take(length).ContainsAnyExcept((byte)0)) throw new DumpFormatException("data follows the zeros after its end");
+    }
 
     /// <summary>A manifest has lines like `file NAME seq 1 type b`. The base precedes the increments. History is obsolete.</summary>
     private static List<string> NamesAt(string path)

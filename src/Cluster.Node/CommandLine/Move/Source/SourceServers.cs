@@ -70,7 +70,7 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
             if (first.ContainsKey("sentinel_masters")) throw new MoveException($"{_known[0]} is a sentinel: name its master or a replica");
             if (first.GetValueOrDefault("cluster_enabled") != "1") return [new SourceNode(_known[0], "", first)];
             var nodes = NodesOf(_known[0]);
-            _known = [.. _known.Union(nodes.Select(AddressOf))];
+            _known = [.. _known.Union(nodes.SelectMany(AddressesOf))];
             var masters = nodes.Where(node => node.Length > 8).Select(MasterOf).OrderBy(node => node.Slots, StringComparer.Ordinal);
             return masters.ToArray() is [_, ..] some ? some : throw new IOException("no node has hash slots");
         }
@@ -91,18 +91,41 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     /// <summary>Only a node itself shows that one of its slots is moving.</summary>
     private SourceNode MasterOf(string[] listed)
     {
-        string node = AddressOf(listed), slots = string.Join(' ', listed[8..]);
-        return !slots.Contains('[') && NodesOf(node).Exists(own => own[0] == listed[0] && own.Skip(8).SequenceEqual(listed[8..]))
+        var (node, own) = Reach(listed);
+        string slots = string.Join(' ', listed[8..]);
+        return !slots.Contains('[') && own.Skip(8).SequenceEqual(listed[8..])
             ? new SourceNode(node, slots, InfoOf(node))
             : throw new IOException($"hash slots of {node} are moving");
     }
 
-    /// <summary>From `ip:port@bus,hostname`. A node that is alone does not know its address.</summary>
-    private string AddressOf(string[] node) => node[1].Split(',') switch
+    /// <summary>Returns an address at which the node itself answers, and its own line. A name may lead nowhere, or to another.</summary>
+    private (string Address, string[] Own) Reach(string[] listed)
     {
-        [[':', ..], ..] => address.Seed,
-        [var place, not "" and var name, ..] => name + place[place.LastIndexOf(':')..].Split('@')[0],
-        var parts => parts[0].Split('@')[0],
+        List<string> failures = [];
+        foreach (string node in AddressesOf(listed).OrderByDescending(_channels.ContainsKey))
+        {
+            try
+            {
+                if (NodesOf(node).Find(line => line[0] == listed[0] && line[2].Contains("myself")) is { } own) return (node, own);
+                failures.Add($"{node} leads to another node");
+            }
+            catch (IOException e)
+            {
+                failures.Add(e.Message);
+            }
+
+            if (_channels.Remove(node, out var channel)) channel.Dispose();
+        }
+
+        throw new IOException(string.Join("; ", failures));
+    }
+
+    /// <summary>From `ip:port@bus,hostname`. A certificate may have only the name. A node that is alone knows no address.</summary>
+    private string[] AddressesOf(string[] node) => node[1].Split(',') switch
+    {
+        [[':', ..], ..] => [address.Seed],
+        [var place, not "" and var name, ..] => [name + place[place.LastIndexOf(':')..].Split('@')[0], place.Split('@')[0]],
+        var parts => [parts[0].Split('@')[0]],
     };
 
     private List<string[]> NodesOf(string node) =>

@@ -10,7 +10,7 @@ namespace Cluster.Node.CommandLine.Move;
 ///   I2 no shard passes a command that reads one shard and writes another, until the written one has committed it.
 /// </summary>
 /// <param name="slots">Those of the source's master; null if it has all keys.</param>
-internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots = null)
+internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? slots = null)
 {
     private const StepOptions Holds = StepOptions.HoldsExpiry;
     private const int ScriptBytesMax = 32 << 20;
@@ -27,7 +27,7 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
     public void Run(DataCommand? command, CommandArguments arguments, SourcePosition after)
     {
         if (command is null) return;
-        (_after, _database) = (after, map.Of(after.Selected) ?? -1);
+        (_after, _database) = (after, options.Map.Of(after.Selected) ?? -1);
         if (command.Keys != KeyPositions.NoKey) lane.Claim.Own(_database);
         command.Keys.Find(arguments, _keys);
         switch (command.Name)
@@ -41,11 +41,11 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
             case "move" or "copy" or "swapdb" or "rename" or "renamenx":
                 RunTransfer(command, arguments);
                 break;
-            case "restore-asking" when slots is not null:
-                // Its deletion comes from another master, in no order with this.
-                throw new StaleCopyException("keys have moved between the source's masters");
+            case "set" when options.IsPartial:
+                RunIn(ShardOf(arguments[1]), WithoutXx(arguments));
+                break;
             case "xadd" or "xtrim":
-                RunIn(ShardOf(arguments[1]), WithoutLimit(arguments));
+                AddOrTrim(arguments);
                 break;
             default:
                 if (OnlyShardOf(arguments) is { } shard) RunIn(shard, arguments);
@@ -96,22 +96,48 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
         Complete(shard);
     }
 
-    /// <summary>A source makes an approximate trim exact, but leaves its LIMIT, which a client may not combine with that.</summary>
-    private CommandArguments WithoutLimit(CommandArguments arguments)
+    /// <summary>
+    /// A source makes an approximate trim exact, but leaves its LIMIT, which a client may not combine with that. It also leaves IDMP.
+    /// A duplicate, which has changed nothing, is sent with its `*` in place of an ID.
+    /// </summary>
+    private void AddOrTrim(CommandArguments arguments)
     {
+        _rewritten.Clear();
+        var (kept, isIdempotent) = (0, false);
         for (int i = 2; i + 1 < arguments.Count && !StreamId.TryParse(arguments[i], out _); i++)
         {
-            if (arguments.Is(i, "MAXLEN"u8) || arguments.Is(i, "MINID"u8)) i += arguments[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1;
-            else if (arguments.Is(i, "LIMIT"u8))
+            if (arguments[i] is [(byte)'*'])
             {
-                _rewritten.Clear();
-                for (int kept = 0; kept < arguments.Count; kept++)
-                    if (kept != i && kept != i + 1) _rewritten.Add(arguments[kept]);
-                return _rewritten.Arguments;
+                if (isIdempotent) return;
+                break;
+            }
+
+            if (arguments.Is(i, "MAXLEN"u8) || arguments.Is(i, "MINID"u8)) i += arguments[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1;
+            else if (arguments.Is(i, "LIMIT"u8) || arguments.Is(i, "IDMPAUTO"u8) || arguments.Is(i, "IDMP"u8))
+            {
+                isIdempotent |= !arguments.Is(i, "LIMIT"u8);
+                while (kept < i) _rewritten.Add(arguments[kept++]);
+                i += arguments.Is(i, "IDMP"u8) ? 2 : 1;
+                kept = i + 1;
             }
         }
 
-        return arguments;
+        while (kept > 0 && kept < arguments.Count) _rewritten.Add(arguments[kept++]);
+        RunIn(ShardOf(arguments[1]), kept == 0 ? arguments : _rewritten.Arguments);
+    }
+
+    /// <summary>The key has existed at the source, but perhaps with a type that was left out.</summary>
+    private CommandArguments WithoutXx(CommandArguments set)
+    {
+        if (set.Count == 3) return set;
+        _rewritten.Clear();
+        for (int i = 0; i < set.Count; i++)
+        {
+            if (i >= 3 && ValueCondition.At(set, i).IsPresent) return set;
+            if (i < 3 || !set.Is(i, "XX"u8)) _rewritten.Add(set[i]);
+        }
+
+        return _rewritten.Arguments;
     }
 
     /// <summary>These may be repeated. A shard passes them only when they are done, so one that has passed speaks for all.</summary>
@@ -158,7 +184,7 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
         int target = _database;
         for (var (at, end) = CommandReader.DatabasesIn(command, arguments); at < end; at++)
         {
-            words[at] = target = map.Of(CommandReader.NumberOf(arguments[at]))!.Value;
+            words[at] = target = options.Map.Of(CommandReader.NumberOf(arguments[at]))!.Value;
             lane.Claim.Own(target);
         }
 
@@ -173,8 +199,14 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
 
         byte[] name = (byte[])words[1], newName = (byte[])words[_keys[^1]];
         var (from, to) = (ShardOf(name), lane.ShardOf(target, newName));
+        if (Lacks(to) && IsLeftOut(name))
+        {
+            to.Add(Holds, target, "DEL", newName);
+            Complete(to);
+            lane.Drain(); // I2
+        }
         // A copy may be larger than one record.
-        if (from == to && command.Name != "copy") RunIn(to, words);
+        else if (from == to && command.Name != "copy") RunIn(to, words);
         else if (Lacks(to))
         {
             lane.Drain();
@@ -184,6 +216,14 @@ internal sealed class CommandReplay(Lane lane, DatabaseMap map, BitArray? slots 
         }
 
         if (from != to && command.Name != "copy") RunIn(from, "DEL", name);
+    }
+
+    /// <summary>For a key that the source has. Those of modules may be too many to remember, so the cluster is asked.</summary>
+    private bool IsLeftOut(byte[] name)
+    {
+        if (!options.IsPartial) return false;
+        lane.Drain();
+        return lane.Reader.Call(_database, "EXISTS", name).Number == 0;
     }
 
     private void RunAcrossShards(DataCommand command, CommandArguments arguments)

@@ -57,6 +57,13 @@ internal sealed class ImportClaim : IDisposable
 
     public bool Owns(int database) => (_owned & (1 << database)) != 0;
 
+    /// <summary>Fails if the import may not empty those databases, or if another has taken over. It changes nothing.</summary>
+    public void CheckCopy(IEnumerable<int> databases)
+    {
+        foreach (int database in databases) BitOfFree(database);
+        Store(Record);
+    }
+
     /// <summary>Voids all positions, and then empties what the import owns.</summary>
     /// <param name="databases">Those that the source is known to use.</param>
     public void BeginCopy(string source, string layout, IEnumerable<int> databases)

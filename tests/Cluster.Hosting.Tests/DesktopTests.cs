@@ -109,7 +109,7 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         Assert.Equal(1, await local.ExitCodeAsync());
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "3")]
     public async Task They_pass_under_Wine_and_their_folders_move_both_ways()
     {
         Assert.Equal(1, await RunApplicationAsync());

@@ -18,13 +18,13 @@ public sealed partial class Bucket
 
     /// <summary>Streams the matches from the state in which the enumeration begins. The bucket may be written meanwhile.</summary>
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
-    public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(query), default);
+    public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(Types.OfClass<T>(query)), default);
 
     [OverloadResolutionPriority(-1)] // for a literal null
     public IEnumerable<T> Find<T>(Expression<Func<T, bool>> filter) => Find<T>(Where(filter));
 
     /// <summary>Translates a condition into this bucket's names and values, or throws <see cref="BucketError.InvalidInput"/>.</summary>
-    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.FilterOf(filter);
+    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
 
     /// <summary>The stored path of a member, for sorts, indexes and updates.</summary>
     public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
@@ -36,7 +36,7 @@ public sealed partial class Bucket
     public async IAsyncEnumerable<T> FindAsync<T>(
         BucketQuery? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        using var matches = Run<byte[]>(new CompiledQuery(query), cancellation).GetEnumerator();
+        using var matches = Run<byte[]>(new CompiledQuery(Types.OfClass<T>(query)), cancellation).GetEnumerator();
         while (await Task.Run(() => ReadSome(matches), cancellation).ConfigureAwait(false) is { Count: > 0 } documents)
         {
             foreach (byte[] document in documents)

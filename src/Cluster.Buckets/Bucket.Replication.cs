@@ -34,9 +34,11 @@ public sealed partial class Bucket
         AcquireWriter();
         try
         {
+            int before = MappingMark();
             // With a commit log the file is only a copy, so it needs no sync.
             if (_receiver.Apply(batch, sync: _options.CommitLog is null))
             {
+                if (MappingMark() != before) _types = ReadTypes();
                 NotifyWatchers();
                 _sender?.Signal();
             }
@@ -85,6 +87,14 @@ public sealed partial class Bucket
     {
         using var snapshot = _source.ReadAll(default, BatchBytes, null, out var batches);
         foreach (var batch in batches) yield return batch;
+    }
+
+    /// <summary>Changes whenever a replica's mapping may have changed. A cluster's copy maps no objects.</summary>
+    private int MappingMark()
+    {
+        if (_options.CommitLog is not null || _pager.State.PageCount == 0) return -1;
+        using var snapshot = _pager.OpenSnapshot();
+        return new MetaPage(snapshot.Read(0)).Mapping;
     }
 
     private Task<ReplicationResult> SyncAndSendAsync()

@@ -106,6 +106,7 @@ public sealed partial class Bucket
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Counters.LastChange;
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
+            if (_options.CommitLog is null) writer.Mapping = (byte)((catalog.Mapping & Buckets.Mapping.NativeFlag) | (byte)Mapping);
             return new BucketTransaction(this, pages, writer);
         }
         catch

@@ -1,5 +1,6 @@
 using Cluster.Storage.Buckets;
 using Cluster.Storage.Files;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -8,10 +9,14 @@ namespace Cluster.Buckets;
 /// </summary>
 public sealed partial class Bucket : IDisposable
 {
+    /// <summary>In place of a path: a new bucket without a file, which ends when it is disposed.</summary>
+    public const string InMemory = ":memory:";
+
     private readonly BucketOptions _options;
     private readonly Pager _pager;
     private readonly ExpiryTimer _expiry;
     private volatile Catalog _catalog = Catalog.Empty;
+    private volatile TypedDocuments _types;
     private int _isDisposed;
 
     private Bucket(string path, BucketOptions options)
@@ -21,7 +26,8 @@ public sealed partial class Bucket : IDisposable
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
         _expiry = new ExpiryTimer(this, options);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
-        (_options, Types) = (options, new TypedDocuments(options.Json, options.NativeValues));
+        _options = options;
+        _types = ReadTypes();
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
     }
 
@@ -44,6 +50,9 @@ public sealed partial class Bucket : IDisposable
     /// <summary>Why the last attempt to delete expired documents failed, or null. It is repeated every second.</summary>
     public Exception? ExpiryFailure => _expiry.Failure;
 
+    /// <summary>That of the options, or else the one that the file tells.</summary>
+    public BucketMapping Mapping => Types.Mapping.Version;
+
     internal bool HasExpiry => ReadCatalog().HasExpiry;
 
     internal bool HasExpired
@@ -60,7 +69,7 @@ public sealed partial class Bucket : IDisposable
         }
     }
 
-    internal TypedDocuments Types { get; }
+    internal TypedDocuments Types => _types;
 
     /// <inheritdoc cref="Pager.Sequence"/>
     internal long Sequence => _pager.Sequence;
@@ -69,7 +78,7 @@ public sealed partial class Bucket : IDisposable
     public static Bucket Open(string path, BucketOptions? options = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        if (path == ":memory:") throw new ArgumentException("A bucket needs a file. For one in memory, use /dev/shm.", nameof(path));
+        if (path == InMemory) return new Bucket(path, (options ?? new()) with { Files = new MemoryFiles() });
         // The WAL must be found under whichever name the file is opened.
         var file = new FileInfo(path);
         return new Bucket((file.LinkTarget is null ? file : file.ResolveLinkTarget(returnFinalTarget: true)!).FullName, options ?? new());
@@ -101,6 +110,24 @@ public sealed partial class Bucket : IDisposable
         Checkpoint();
     }
 
+    /// <summary>Stores every document as the newest mapping stores a <typeparamref name="T"/>, in one transaction.</summary>
+    /// <param name="nativeValues">Also convert to <see cref="BucketOptions.NativeValues"/>, which the file then records.</param>
+    public void Convert<T>(bool nativeValues = false) => Convert(_ => typeof(T), nativeValues);
+
+    /// <summary>The same for a bucket with several types. A document whose type is null stays as it is.</summary>
+    public void Convert(Func<BsonDocument, Type?> typeOf, bool nativeValues = false)
+    {
+        ArgumentNullException.ThrowIfNull(typeOf);
+        using var transaction = BeginTransaction();
+        var mapping = new Mapping(Buckets.Mapping.Newest, nativeValues || Types.Mapping.IsNative);
+        var target = new TypedDocuments(_options.Json, () => mapping);
+        // Version2 loads whatever any release has stored.
+        var source = new TypedDocuments(_options.Json, () => Types.Mapping with { Version = BucketMapping.Version2 });
+        new Conversion(transaction, source, target).Run(Find<byte[]>(), typeOf);
+        Commit(transaction.Pages, transaction.Writer.Catalog);
+        _types = target;
+    }
+
     /// <summary>Checks all checksums, documents and indexes. Throws <see cref="BucketError.Corrupt"/> at the first fault.</summary>
     public void Verify(CancellationToken cancellation = default)
     {
@@ -123,6 +150,8 @@ public sealed partial class Bucket : IDisposable
     }
 
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
+
+    private TypedDocuments ReadTypes() => new(_options.Json, () => Buckets.Mapping.Of(_pager, _options.Mapping, _options.NativeValues));
 
     private Catalog ReadCatalog()
     {

@@ -48,6 +48,9 @@ public sealed record BucketOptions
     /// </summary>
     public bool NativeValues { get; init; }
 
+    /// <summary>Overrules the mapping that the file tells. The next write records it. A new file gets Version2 by default.</summary>
+    public BucketMapping? Mapping { get; init; }
+
     /// <summary>Signs batches with HMAC-SHA256, and rejects batches without that signature. At least 16 bytes.</summary>
     public byte[]? ReplicationKey { get; init; }
 
@@ -73,6 +76,7 @@ public sealed record BucketOptions
     internal void Validate()
     {
         if (!Enum.IsDefined(Durability)) throw new ArgumentOutOfRangeException(nameof(Durability));
+        if (Mapping is { } version && !Enum.IsDefined(version)) throw new ArgumentOutOfRangeException(nameof(Mapping));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SyncThreshold);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(CheckpointPages);
         ArgumentOutOfRangeException.ThrowIfNegative(CacheBytes);

@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -37,9 +38,27 @@ public sealed record BucketQuery
     /// <summary>Takes the place of the filter's id if no document has that.</summary>
     internal BsonValue? OtherId { get; private init; }
 
+    /// <summary>The type for which Where has made this query.</summary>
+    internal ClassMap? Class { get; init; }
+
+    /// <summary>A filter that fails on a match which a write may not have meant.</summary>
+    internal BsonDocument? WriteCheck { get; init; }
+
     public static implicit operator BucketQuery(string filter) => new(filter);
 
     public static implicit operator BucketQuery(BsonDocument filter) => new(filter);
+
+    /// <summary>Sorts by a member, or by a value that is computed from members. The query must come from Where.</summary>
+    public BucketQuery OrderBy<T>(Expression<Func<T, object?>> key) => (this with { Sort = null }).ThenBy(key);
+
+    /// <inheritdoc cref="OrderBy"/>
+    public BucketQuery OrderByDescending<T>(Expression<Func<T, object?>> key) => (this with { Sort = null }).ThenByDescending(key);
+
+    /// <summary>Adds a key to the sort.</summary>
+    public BucketQuery ThenBy<T>(Expression<Func<T, object?>> key) => TypedSort.Add(this, key, isDescending: false);
+
+    /// <inheritdoc cref="ThenBy"/>
+    public BucketQuery ThenByDescending<T>(Expression<Func<T, object?>> key) => TypedSort.Add(this, key, isDescending: true);
 
     /// <summary>Unless a document has just that id, the text of an ObjectId or a UUID finds that value, and a UUID its text.</summary>
     public static BucketQuery ById(BsonValue id) => new(new BsonDocument(RawBson.IdName, new BsonDocument("$eq", id)))
@@ -52,4 +71,10 @@ public sealed record BucketQuery
             _ => (BsonValue?)null,
         },
     };
+
+    internal static BucketQuery ForWrite(BucketQuery query)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return query.WriteCheck is { } check ? query with { Filter = MemberConditions.Join("$and", query.Filter, check) } : query;
+    }
 }

@@ -25,52 +25,36 @@ public sealed class BucketTransaction : IDisposable
     internal DocumentWriter Writer =>
         _writer ?? throw new InvalidOperationException("The transaction has ended: it was committed or rolled back, or a write failed.");
 
-    /// <summary>Returns the document's _id. A document without one gets an ObjectId.</summary>
+    /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
     public BsonValue Insert<T>(T document) => Write(writer =>
-        TypedDocuments.IsMapped(document) ? _bucket.Types.Insert(writer, document) : writer.Insert(_bucket.Types.Encode(document)));
+    {
+        if (!TypedDocuments.IsMapped(document)) return writer.Insert(_bucket.Types.Encode(document));
+        var write = new ObjectWrite(_bucket.Types, FindFirst, isInTransaction: true);
+        var ready = write.Insert(document);
+        write.PrepareAsync().GetAwaiter().GetResult();
+        var id = writer.Insert(RawBson.Encode(ready));
+        write.Complete();
+        return id;
+    });
 
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
-        ReplaceLoaded(id, document, upsert, _bucket.Types.StoredIdOf(document, id));
+        Write(writer => Store(writer, _bucket.Types.ReplacementOf(id, document, upsert)));
 
-    /// <param name="loadedId">For a mapped object: the document whose _id it keeps, and the types of its unchanged values.</param>
-    internal bool ReplaceLoaded<T>(BsonValue id, T document, bool upsert, BsonValue? loadedId) => Write(writer =>
-    {
-        var replacement = new BsonDocument(_bucket.Types.ToDocument(document).Elements);
-        if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => UpdateOperator.Names.Contains(name)))
-            throw BucketException.Invalid("a replacement is a whole document; for operators such as $set, use an update");
-        if (loadedId is not null)
-        {
-            if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
-            var stored = Get(loadedId) ?? new BsonDocument(RawBson.IdName, id);
-            StoredTypes.Restore(replacement, stored);
-            id = stored[RawBson.IdName];
-        }
-
-        if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
-        else if (id.IsBsonDocument && id.Equals(JsonInput.WrappedForm(own))) replacement[RawBson.IdName] = id;
-        else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
-            throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
-        byte[] bson = RawBson.Encode(replacement);
-        if (JsonInput.WrappedForm(id) is { } wrapped && Get(wrapped) is not null && Get(id)?[RawBson.IdName] != id)
-            bson = RawBson.Encode(replacement.Set(RawBson.IdName, wrapped));
-        bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id).Filter), _ => bson) > 0;
-        if (!existed && upsert) writer.Insert(bson);
-        return existed;
-    });
+    internal bool Store(Replacement replacement) => Write(writer => Store(writer, replacement));
 
     /// <summary>Applies the update to every match. Returns the number of matches.</summary>
     public long Update<T>(BucketQuery query, T update) =>
-        Write(writer => Transform(writer, query, new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now).Apply));
+        Write(writer => Transform(writer, query, new DocumentUpdate(_bucket.Types.UpdateOf(query, update), writer.Now).Apply));
 
     /// <summary>Updates every match. Without one, it inserts the fields that the filter fixes to a value, and updates those.</summary>
     public UpsertResult Upsert<T>(BucketQuery query, T update) => Write(writer =>
     {
-        var change = new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now);
+        var change = new DocumentUpdate(_bucket.Types.UpdateOf(query, update, upsert: true), writer.Now);
         long matched = Transform(writer, ForUpsert(query), change.Apply);
-        return new UpsertResult(matched, matched > 0 ? null : writer.Insert(RawBson.Encode(UpsertDocument.Of(query.Filter, change))));
+        return new UpsertResult(matched, matched > 0 ? null : writer.Insert(Upserted(query, change)));
     });
 
     /// <summary>Updates the first match in the query's order. Returns it as it was, or the default if there was none.</summary>
@@ -78,11 +62,11 @@ public sealed class BucketTransaction : IDisposable
     /// <param name="upsert">Without a match, insert a document as <see cref="Upsert"/> does.</param>
     public T? FindAndUpdate<T>(BucketQuery query, object update, bool returnNew = false, bool upsert = false) => Write(writer =>
     {
-        var change = new DocumentUpdate(_bucket.Types.ToDocument(update), writer.Now);
+        var change = new DocumentUpdate(_bucket.Types.UpdateOf(query, update, upsert), writer.Now);
         var first = First(upsert ? ForUpsert(query) : query);
         byte[]? before = null, after = null;
         writer.Rewrite(first, bson => after = DocumentWriter.KeepId(before = bson, RawBson.Encode(change.Apply(RawBson.Decode(bson)))));
-        if (before is null && upsert) writer.Insert(after = RawBson.Encode(UpsertDocument.Of(query.Filter, change)));
+        if (before is null && upsert) writer.Insert(after = Upserted(query, change));
         return Decode<T>(first, returnNew ? after : before);
     });
 
@@ -129,7 +113,7 @@ public sealed class BucketTransaction : IDisposable
     public IReadOnlyList<T> Find<T>(BucketQuery? query = null)
     {
         var found = new List<T>();
-        using var cursor = Writer.Query(new CompiledQuery(query));
+        using var cursor = Writer.Query(new CompiledQuery(_bucket.Types.OfClass<T>(query)));
         while (cursor.MoveNext()) found.Add(_bucket.Types.Decode<T>(cursor.CopyDocument()));
         return found;
     }
@@ -166,6 +150,8 @@ public sealed class BucketTransaction : IDisposable
         }
     }
 
+    internal Task<BsonDocument?> FindFirst(BucketQuery query) => Task.FromResult(Find(query with { Limit = 1 }).SingleOrDefault());
+
     internal void Commit(bool evenIfEmpty)
     {
         CheckNotWriting();
@@ -174,7 +160,7 @@ public sealed class BucketTransaction : IDisposable
             if (evenIfEmpty || _pages.HasChanges) _bucket.Commit(_pages, catalog);
     }
 
-    private static CompiledQuery Required(BucketQuery query) => new(query ?? throw new ArgumentNullException(nameof(query)));
+    private static CompiledQuery Required(BucketQuery query) => new(BucketQuery.ForWrite(query));
 
     private static CompiledQuery First(BucketQuery query) =>
         Required(query is { Limit: null or > 1 } ? query with { Limit = 1 } : query);
@@ -185,6 +171,36 @@ public sealed class BucketTransaction : IDisposable
 
     private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
+
+    private bool Store(DocumentWriter writer, Replacement request)
+    {
+        var (id, document, upsert, loadedId, members) = request;
+        var replacement = new BsonDocument(document.Elements);
+        if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => UpdateOperator.Names.Contains(name)))
+            throw BucketException.Invalid("a replacement is a whole document; for operators such as $set, use an update");
+        if (loadedId is not null)
+        {
+            if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
+            var stored = Get(loadedId) ?? new BsonDocument(RawBson.IdName, id);
+            StoredTypes.Restore(replacement, stored);
+            if (members is not null) UnknownFields.Add(replacement, stored, name => name != RawBson.IdName && !members.Contains(name));
+            id = stored[RawBson.IdName];
+        }
+
+        if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        else if (id.IsBsonDocument && id.Equals(JsonInput.WrappedForm(own))) replacement[RawBson.IdName] = id;
+        else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
+            throw BucketException.Invalid($"the document has the _id {own.ToJson()}, not {id.ToJson()}");
+        byte[] bson = RawBson.Encode(replacement);
+        if (JsonInput.WrappedForm(id) is { } wrapped && Get(wrapped) is not null && Get(id)?[RawBson.IdName] != id)
+            bson = RawBson.Encode(replacement.Set(RawBson.IdName, wrapped));
+        bool existed = writer.Rewrite(new CompiledQuery(BucketQuery.ById(id).Filter), _ => bson) > 0;
+        if (!existed && upsert) writer.Insert(bson);
+        return existed;
+    }
+
+    private byte[] Upserted(BucketQuery query, DocumentUpdate change) => RawBson.Encode(UpsertDocument.Of(
+        query.Filter, change, max => _bucket.Types.Ids.Next(max, ObjectIds.HighestAsync(max, FindFirst).GetAwaiter().GetResult())));
 
     private T? Decode<T>(CompiledQuery query, byte[]? bson) =>
         bson is null ? default : _bucket.Types.Decode<T>(query.Projection?.Apply(bson) ?? bson);

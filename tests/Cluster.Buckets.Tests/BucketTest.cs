@@ -1,3 +1,5 @@
+using System.IO.Compression;
+
 namespace Cluster.Buckets.Tests;
 
 /// <summary>Gives a test a folder, and closes the buckets that it has opened.</summary>
@@ -8,6 +10,8 @@ public abstract class BucketTest : IDisposable
     {
         Durability = Durability.Manual, SyncThreshold = int.MaxValue, BusyTimeout = Timeout.InfiniteTimeSpan,
     };
+
+    protected static readonly BucketOptions Newest = Manual with { Mapping = BucketMapping.Version3 };
 
     /// <summary>So small that transactions spill and checkpoints are frequent.</summary>
     protected static readonly BucketOptions Tiny = Manual with { CacheBytes = 0, CheckpointPages = 16, ChangeBytes = 12_000 };
@@ -70,5 +74,13 @@ public abstract class BucketTest : IDisposable
     {
         _opened.Add(Bucket.Open(PathOf(name), options ?? Manual));
         return _opened[^1];
+    }
+
+    protected Bucket OpenGolden(string name, BucketOptions? options = null)
+    {
+        string path = Path.Combine(AppContext.BaseDirectory, "fixtures", $"{name}.bucket.gz");
+        using (var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress))
+        using (var file = File.Create(PathOf("primary"))) packed.CopyTo(file);
+        return Open(options: options);
     }
 }

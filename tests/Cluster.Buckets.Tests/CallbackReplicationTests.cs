@@ -90,7 +90,7 @@ public class CallbackReplicationTests : BucketTest
         var sent = Connect(primary, batch => ++attempts <= 2 ? NetworkError : Apply(replica, batch));
         primary.Insert(new { test = "data" });
         Assert.Equal([NetworkError, NetworkError, Ok, Ok], [primary.Flush(), primary.Flush(), primary.Flush(), primary.Flush()]);
-        Assert.Equal(3, sent.Count(batch => batch.Data.SequenceEqual(sent[0].Data)));
+        Assert.Equal(4, sent.Count(batch => batch.Data.SequenceEqual(sent[0].Data))); // An idle flush repeats the last batch.
         AssertSamePages(primary, replica);
     }
 
@@ -161,6 +161,22 @@ public class CallbackReplicationTests : BucketTest
         if (byTimer) await replica.WatchAsync(0).FirstAsync().AsTask().WaitAsync(Patience);
         else Assert.Equal(Ok, primary.Flush());
         Assert.Equal([Doc(1)], replica.Find());
+    }
+
+    [Fact]
+    public void An_idle_flush_notices_a_replaced_replica_without_its_cursor()
+    {
+        var (primary, replica) = (Open(options: Manual with { DeltaBatches = true }), Open("replica"));
+        Connect(primary, batch => Apply(replica, batch));
+        foreach (var document in Docs(1, 2))
+        {
+            primary.Insert(document);
+            Assert.Equal((Ok, Ok), (primary.Flush(), primary.Flush()));
+        }
+
+        replica = Open("empty");
+        Assert.Equal((ReplicationResult.InvalidFormat, Ok), (primary.Flush(), primary.Flush()));
+        Assert.Equal(Docs(1, 2), replica.Find());
     }
 
     [Fact]

@@ -43,9 +43,8 @@ public class DocumentTests : BucketTest
     [InlineData("""{"n": {"$nin": [{"$regex": "^a"}]}}""", """{"n": 1}""", "$regex is not supported")]
     [InlineData("""{"$nor": [{"n": {"x": {"$gt": 1}}}]}""", """{"n": 1}""", "$gt is not supported")]
     [InlineData("{}", """{"$unset": {"items.$[].secret": ""}}""", "$[] in")]
-    [InlineData("{}", """{"items.$.s": 1}""", "$ in")]
-    [InlineData("{}", """{"$set": {"n": 1}, "$unset": "n"}""", "also replaces or removes n")]
-    [InlineData("{}", """{"a.b": 1, "a": {}}""", "also replaces or removes a")]
+    [InlineData("{}", """{"items": [], "items.$.s": 1}""", "$ in")]
+    [InlineData("{}", """{"items": [], "$unset": "items.$"}""", "$ in")]
     [InlineData("{}", """{"n": {"$numberDouble": "1,5"}}""", "$numberDouble needs")]
     [InlineData("{}", """{"$bit": {"n": 1}}""", "unknown update operator")]
     [InlineData("{}", """{"$inc": {"pad": 1}}""", "a number in the document")]
@@ -68,13 +67,52 @@ public class DocumentTests : BucketTest
     [InlineData("age desc")]
     [InlineData("+age")]
     [InlineData("age:-1")]
-    public void Another_syntax_for_the_direction_is_refused_unless_it_is_quoted_as_a_name(string name)
+    public void Another_syntax_for_the_direction_is_refused_unless_it_is_quoted_or_a_document_has_that_name(string name)
     {
         var bucket = Open();
-        bucket.InsertMany([Doc(1).Add(name, 1), Doc(2).Add(name, 2)]);
-        Fails(BucketError.InvalidInput, () => bucket.Find(new() { Sort = name }));
+        bucket.Insert(Doc(1).Add("age", 1));
+        Fails(BucketError.InvalidInput, () => bucket.Find(new() { Sort = name }).Count());
         Fails(BucketError.InvalidInput, () => bucket.EnsureIndex(name));
-        Assert.Equal(2, bucket.Find(new() { Sort = $"-\"{name}\"" }).First()[0]);
+        Assert.Single(bucket.Find(new() { Sort = $"-\"{name}\"" }));
+        bucket.Insert(Doc(2).Add(name, 2));
+        Assert.Equal(2, bucket.Find(new() { Sort = $"-{name}" }).First()[0]);
+        Assert.True(bucket.EnsureIndex(name) && Open("empty").EnsureIndex(name));
+    }
+
+    [Fact]
+    public void Nested_names_may_begin_with_a_dollar_and_an_update_may_remove_what_it_sets()
+    {
+        var bucket = Open();
+        bucket.Insert("""{"_id": 1, "xml": {"$": {"id": 7}}, "a": {"b": {"$id": "1"}}}""");
+        bucket.Update("""{"xml.$.id": 7, "a": {"b": {"$id": "1"}}}""", """{"xml.$.id": 8, "a": 1, "$unset": "a"}""");
+        Assert.Equal("""{"_id":1,"xml":{"$":{"id":8}}}""", bucket.Get<string>(1));
+    }
+
+    [Fact]
+    public void A_sort_takes_two_fields_of_an_array_from_one_element()
+    {
+        var bucket = Open();
+        bucket.InsertMany(["""{"_id": 1, "a": [{"x": 1, "y": 9}, {"x": 2, "y": 0}]}""", """{"_id": 2, "a": [{"x": 1, "y": 5}]}"""]);
+        Assert.Equal([2, 1], bucket.Find(new() { Sort = "a.x,a.y" }).Select(found => found[0].AsInt32));
+    }
+
+    [Fact]
+    public void A_bucket_in_memory_is_private_and_works_like_a_file()
+    {
+        using Bucket bucket = Bucket.Open(Bucket.InMemory, Tiny), other = Bucket.Open(Bucket.InMemory);
+        bucket.EnsureIndex("n");
+        bucket.InsertMany(Docs(0, 12, 1 << 20));
+        foreach (var (i, document) in bucket.Find().Index())
+        {
+            bucket.Delete("""{"n": {"$gt": 0}}""");
+            Assert.Equal(Doc(i, 1 << 20), document);
+        }
+
+        bucket.Vacuum();
+        bucket.Verify();
+        Assert.Equal((2, 0, false), (bucket.Count(), other.Count(), File.Exists(Bucket.InMemory)));
+        CatchUp(bucket, other);
+        AssertSamePages(bucket, other);
     }
 
     [Fact]

@@ -1,5 +1,3 @@
-using System.IO.Compression;
-
 namespace Cluster.Buckets.Tests;
 
 /// <summary>The keys-v files of tests/fixtures/bucket-indexes have the same documents and indexes, in each version of keys.</summary>
@@ -12,7 +10,7 @@ public class IndexVersionTests : BucketTest
     [InlineData(2)]
     public void Stored_indexes_of_each_version_give_the_same_answers_and_take_writes(int version)
     {
-        var bucket = Golden($"keys-v{version}");
+        var bucket = OpenGolden($"keys-v{version}");
         bucket.Verify();
         Assert.Equal("2", Ids(bucket, """{"l.n": null}"""));
         Assert.Equal("1", Ids(bucket, """{"l.p": "a", "l.n": 2}"""));
@@ -27,7 +25,7 @@ public class IndexVersionTests : BucketTest
     [Fact]
     public void After_a_vacuum_an_old_index_has_one_key_for_each_element()
     {
-        var bucket = Golden("keys-v1");
+        var bucket = OpenGolden("keys-v1");
         Assert.Contains("vacuum", Fails(BucketError.DuplicateKey, () => bucket.Insert(Crossed)).Message);
         bucket.Vacuum();
         bucket.Insert(Crossed);
@@ -53,7 +51,7 @@ public class IndexVersionTests : BucketTest
     [Fact]
     public void A_stored_index_knows_its_expiry_and_which_field_has_arrays()
     {
-        var bucket = Golden("expiry", new() { ReadOnly = true });
+        var bucket = OpenGolden("expiry", new() { ReadOnly = true });
         bucket.Verify();
         Assert.Equal(new BucketIndex("at", false, false) { ExpireAfterSeconds = 3600 }, bucket.Status.Indexes[2]);
         var query = new BucketQuery("""{"tags": 1, "at": {"$gt": {"$date": 0}}}""") { Sort = "-at", Hint = "tags,-at" };
@@ -61,12 +59,4 @@ public class IndexVersionTests : BucketTest
     }
 
     private static string Ids(Bucket bucket, BucketQuery query) => string.Join(' ', bucket.Find(query).Select(found => found[0]));
-
-    private Bucket Golden(string name, BucketOptions? options = null)
-    {
-        string path = Path.Combine(AppContext.BaseDirectory, "fixtures", $"{name}.bucket.gz");
-        using (var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress))
-        using (var file = File.Create(PathOf("primary"))) packed.CopyTo(file);
-        return Open(options: options);
-    }
 }

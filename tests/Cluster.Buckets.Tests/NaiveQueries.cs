@@ -13,9 +13,19 @@ internal static class NaiveQueries
         _ => part.Value.AsBsonDocument.All(test => Holds([.. At(document, part.Name.Split('.'))], test.Name, test.Value)),
     });
 
-    public static int Compare(BsonDocument a, BsonDocument b, string sort) => sort.Split(',')
-        .Select(field => (field[0] == '-' ? -1 : 1) * Compare(SortValue(a, field), SortValue(b, field)))
-            .FirstOrDefault(order => order != 0);
+    public static int Compare(BsonDocument a, BsonDocument b, string sort)
+    {
+        string[] fields = sort.Split(',');
+        var order = Comparer<BsonValue[]>.Create((x, y) =>
+            fields.Select((field, i) => (field[0] == '-' ? -1 : 1) * Compare(x[i], y[i])).FirstOrDefault(sign => sign != 0));
+        return order.Compare(SortRows(a, fields).Min(order), SortRows(b, fields).Min(order));
+    }
+
+    /// <summary>A row for each document in c, the only array that the random paths enter by a name.</summary>
+    private static IEnumerable<BsonValue[]> SortRows(BsonDocument document, string[] fields) =>
+        from one in (document.GetValue("c", null) as BsonArray ?? []).OfType<BsonDocument>()
+            .Select(element => new BsonDocument("c", element)).DefaultIfEmpty(document)
+        select Array.ConvertAll(fields, field => SortValue(field.TrimStart('-') is ['c', '.', >= 'a', ..] ? one : document, field));
 
     private static BsonValue SortValue(BsonDocument document, string field)
     {

@@ -37,6 +37,7 @@ public class TypedFilterTests : BucketTest
             o => o.Tags != null && o.IsPaid, o => o.Tags.Length == 2, o => o.Tags.Length > 1, o => o.Lines.Count <= 1, o => o.Lines.Any(),
             o => o.Tags.Any(tag => tag == "b" || tag == "z"), o => o.Tags.All(tag => tag == "a"), o => o.Counts["k"] == 2,
             o => o.Lines.Any(line => line.Id == 1 && line.Amount > 5), o => o.Lines.All(line => line.Amount < 4),
+            o => o.Code > 9, o => o.Weight * 2 >= 0.4, o => o.Letter < 'c', o => o.Day > DayOfWeek.Monday, o => o.Id + 1 == 1,
             o => o.Lines.Count >= 1 && o.Lines[0].Amount == 4, o => o.Counts.ContainsKey("n1"), o => o.Span == TimeSpan.FromDays(2),
         ];
         Assert.All(tests, test =>
@@ -56,10 +57,9 @@ public class TypedFilterTests : BucketTest
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         Expression<Func<Order, bool>>[] tests =
         [
-            o => o.Id + 1 == 2, o => o.Id == o.Code, o => (int)o.Sum == 1, o => o.Name.Length == 1, o => o.Name.Trim() == "a",
-            o => o.At.Year == 2026, o => o.Day > DayOfWeek.Monday, o => o.Span > TimeSpan.Zero, o => o.Code > 1, o => o.Hidden == 1,
-            o => o.Lines.Any(line => o.IsPaid), o => names.Contains(o.Name), o => o.Counts["a.b"] == 1, o => o.Weight == 0.1,
-            o => o.Name.StartsWith("ab", StringComparison.CurrentCulture), o => o.Lines.Contains(new Line(1, 1)), o => o.Counts.Count == 1,
+            o => o.Hidden == 1, o => names.Contains(o.Name), o => names.Contains(o.Name.Trim()), o => o.Lines.Contains(new Line(1, 1)),
+            o => o.Name.StartsWith("ab", StringComparison.CurrentCulture), o => o.Name.CompareTo("a") > 0, o => o.Day.ToString() == "1",
+            o => o.Name + o.Kind == "a", o => o.At.ToLocalTime().Hour == 1, o => (byte)o.Id == 1, o => o.Name.GetHashCode() == 1,
         ];
         Assert.All(tests, test => Fails(BucketError.InvalidInput, () => bucket.Where(test)));
     }

@@ -29,10 +29,13 @@ internal sealed class FieldPath
         if (text is "" or ['$' or '.', ..] or [.., '.'] || text.Contains("..", StringComparison.Ordinal) || text.Contains('\0'))
             throw BucketException.Invalid($"'{text}' is not a field path; expected names joined by dots, without a leading $");
         RawBson.CheckDepth(text.AsSpan().Count('.') + 1);
-        if (text.Contains('$') && Array.Find(text.Split('.'), name => name is "$" or "$**" or ['$', '[', ..]) is { } unsupported)
+        if (text.Contains('$') && Array.Find(text.Split('.'), name => name is "$**" or ['$', '[', ..]) is { } unsupported)
             throw BucketException.Invalid($"{unsupported} in '{text}' is not supported; name an element by its number");
         return new FieldPath(text);
     }
+
+    /// <summary>Also takes one name that begins with $.</summary>
+    public static FieldPath ParseAny(string text) => text is ['$', ..] && !text.Contains('.') ? new(text) : Parse(text);
 
     public override string ToString() => this == Self ? "an element" : Text;
 

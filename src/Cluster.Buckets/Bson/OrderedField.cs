@@ -10,6 +10,9 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
     private static readonly byte[] MissingAscending = KeyBuffer.Copy(KeyBuffer.Null, invert: false);
     private static readonly byte[] MissingDescending = KeyBuffer.Copy(KeyBuffer.Null, invert: true);
 
+    /// <summary>For a name such as "age desc": the field that is meant if the rest is another syntax for the direction.</summary>
+    public string? MayMean { get; private init; }
+
     private byte[] Missing => IsDescending ? MissingDescending : MissingAscending;
 
     /// <summary>Reads a list such as "city,-age". Quotes protect a name that looks like another syntax for the direction.</summary>
@@ -18,7 +21,9 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
         var fields = ReadList(text);
         if (fields.Length > FieldsMax || fields[0].Path.Text is ['{' or '[', ..])
             throw BucketException.Invalid($"expected up to {FieldsMax} fields in the form city,-age");
-        return Array.ConvertAll(fields, field => field with { Path = FieldPath.Parse(Unquote(field.Path.Text)) });
+        return Array.ConvertAll(fields, field => field.Path.Text is ['"', not ('-' or ' '), ..] and [.., not ' ', '"']
+            ? field with { Path = FieldPath.Parse(field.Path.Text[1..^1]) }
+            : field with { Path = FieldPath.Parse(field.Path.Text), MayMean = WithoutDirection(field.Path.Text) });
     }
 
     /// <summary>Checks nothing, so that every index that was once accepted can be read and dropped.</summary>
@@ -39,14 +44,14 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
 
     public override string ToString() => IsDescending ? "-" + Path.Text : Path.Text;
 
-    private static string Unquote(string name)
+    private static string? WithoutDirection(string name)
     {
-        if (name is ['"', not ('-' or ' '), ..] and [.., not ' ', '"']) return name[1..^1];
-        bool hasDirection = name is ['+' or ' ', ..] || name.ToLowerInvariant().Split(' ', '\t', ':', '=')
-            is [_, .., "asc" or "desc" or "ascending" or "descending" or "1" or "+1" or "-1"];
-        return hasDirection
-            ? throw BucketException.Invalid($"expected fields in the form city,-age; if '{name}' is a name, put it in double quotes")
-            : name;
+        char[] separators = [' ', '\t', ':', '='];
+        int last = name.LastIndexOfAny(separators);
+        return name is ['+' or ' ', .. var rest] ? rest
+            : last > 0 && name[(last + 1)..].ToLowerInvariant() is "asc" or "desc" or "ascending" or "descending" or "1" or "+1" or "-1"
+                ? name[..last].TrimEnd(separators)
+                : null;
     }
 
     private readonly struct Collector(OrderedField field, List<byte[]> keys, KeyVersion version) : IValueTest

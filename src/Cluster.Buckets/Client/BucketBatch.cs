@@ -20,7 +20,8 @@ public sealed class BucketBatch
         Add("update", _arguments.Update(query, update, upsert).Add("expect", expect));
 
     /// <inheritdoc cref="Update"/>
-    public BucketBatch Delete(BucketQuery query, long? expect = null) => Add("delete", CommandArguments.Query(query).Add("expect", expect));
+    public BucketBatch Delete(BucketQuery query, long? expect = null) =>
+        Add("delete", CommandArguments.Matches(query).Add("expect", expect));
 
     internal BsonDocument Close() => new("commands", Interlocked.Exchange(ref _commands, null));
 

@@ -11,23 +11,24 @@ public sealed class BucketClient : IBucket
     private static readonly BucketStatus NeverWritten = new(0, [new(RawBson.IdName, true, false)], 0, 1, 0, default, 0, 0, 0, false);
 
     private readonly IBucketChannel _channel;
-    private readonly TypedDocuments _types;
-    private readonly CommandArguments _arguments;
+    private readonly Func<TypedDocuments> _types;
 
-    private BucketClient(IBucketChannel channel, TypedDocuments types) => (_channel, _types, _arguments) = (channel, types, new(types));
+    private BucketClient(IBucketChannel channel, Func<TypedDocuments> types) => (_channel, _types) = (channel, types);
+
+    private TypedDocuments Types => _types();
 
     /// <summary>Opens or creates a file.</summary>
     public static IBucket Open(string path, BucketOptions? options = null)
     {
         var bucket = Bucket.Open(path, options);
-        return new BucketClient(new FileChannel(bucket, ownsBucket: true), bucket.Types);
+        return new BucketClient(new FileChannel(bucket, ownsBucket: true), () => bucket.Types);
     }
 
     /// <summary>For a file that the caller keeps open, such as to replicate it.</summary>
     public static IBucket For(Bucket bucket)
     {
         ArgumentNullException.ThrowIfNull(bucket);
-        return new BucketClient(new FileChannel(bucket, ownsBucket: false), bucket.Types);
+        return new BucketClient(new FileChannel(bucket, ownsBucket: false), () => bucket.Types);
     }
 
     /// <summary>For a bucket of a cluster. It connects with the first request, and the first write creates the bucket.</summary>
@@ -35,18 +36,20 @@ public sealed class BucketClient : IBucket
     public static IBucket Connect(string nodes, string name, BucketClientOptions? options = null)
     {
         options ??= new();
-        return new BucketClient(new ClusterChannel(new NodeRing(nodes, name), options), new(options.Json, options.NativeValues));
+        if (!Enum.IsDefined(options.Mapping)) throw new ArgumentOutOfRangeException(nameof(options), "Unknown Mapping.");
+        var types = new TypedDocuments(options.Json, () => new(options.Mapping, options.NativeValues));
+        return new BucketClient(new ClusterChannel(new NodeRing(nodes, name), options), () => types);
     }
 
-    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => _types.FilterOf(filter);
+    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
 
-    public string FieldOf<T>(Expression<Func<T, object?>> member) => _types.FieldOf(member);
+    public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
 
     public async Task<T?> GetAsync<T>(BsonValue id, CancellationToken cancellation = default) =>
-        await FindAsync<T>(BucketQuery.ById(id), cancellation).SingleOrDefaultAsync(cancellation).ConfigureAwait(false);
+        await FindAsync<T>(BucketQuery.ById(id), cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
 
     public IAsyncEnumerable<T> FindAsync<T>(BucketQuery? query = null, CancellationToken cancellation = default) =>
-        _channel.ReadAsync("find", Query(query ?? new()), cancellation).Select(_types.Decode<T>);
+        _channel.ReadAsync("find", Query(Types.OfClass<T>(query) ?? new()), cancellation).Select(Types.Decode<T>);
 
     public IAsyncEnumerable<T> FindAsync<T>(Expression<Func<T, bool>> filter, CancellationToken cancellation = default) =>
         FindAsync<T>(Where(filter), cancellation);
@@ -71,38 +74,44 @@ public sealed class BucketClient : IBucket
         _channel.WatchAsync(after, cancellation);
 
     public Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default) =>
-        WriteAsync("insert", _arguments.Insert([document]), reply => reply["ids"][0], cancellation);
+        WriteAsync("insert", write => write.Insert([document]), reply => reply["ids"][0], cancellation);
 
     public Task<IReadOnlyList<BsonValue>> InsertManyAsync<T>(IEnumerable<T> documents, CancellationToken cancellation = default) =>
-        WriteAsync<IReadOnlyList<BsonValue>>("insert", _arguments.Insert(documents), reply => [.. reply["ids"].AsBsonArray], cancellation);
+        WriteAsync<IReadOnlyList<BsonValue>>(
+            "insert", write => write.Insert(documents), reply => [.. reply["ids"].AsBsonArray], cancellation);
 
     public Task<bool> ReplaceAsync<T>(BsonValue id, T document, bool upsert = false, CancellationToken cancellation = default) =>
-        WriteAsync("replace", _arguments.Replace(id, document, upsert), reply => reply["existed"].AsBoolean, cancellation);
+        WriteAsync("replace", write => write.Replace(id, document, upsert), reply => reply["existed"].AsBoolean, cancellation);
 
     public Task<long> UpdateAsync(BucketQuery query, object update, CancellationToken cancellation = default) =>
-        WriteAsync("update", _arguments.Update(query, update, upsert: false), reply => reply["matched"].ToInt64(), cancellation);
+        WriteAsync("update", write => write.Update(query, update, upsert: false), reply => reply["matched"].ToInt64(), cancellation);
 
     public Task<UpsertResult> UpsertAsync(BucketQuery query, object update, CancellationToken cancellation = default) => WriteAsync(
-        "update", _arguments.Update(query, update, upsert: true),
+        "update", write => write.Update(query, update, upsert: true),
         reply => new UpsertResult(reply["matched"].ToInt64(), reply.GetValue("insertedId", null)), cancellation);
 
     public Task<T?> FindAndUpdateAsync<T>(
         BucketQuery query, object update, bool returnNew = false, bool upsert = false, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", _arguments.Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>, cancellation);
+        WriteAsync("find-and-modify", write => write.Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>, cancellation);
 
     public Task<T?> FindAndDeleteAsync<T>(BucketQuery query, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", Query(query).Add("remove", true), DocumentOf<T>, cancellation);
+        WriteAsync("find-and-modify", Matches(query).Add("remove", true), DocumentOf<T>, cancellation);
 
     public Task<long> DeleteAsync(BucketQuery query, CancellationToken cancellation = default) =>
-        WriteAsync("delete", Query(query), reply => reply["deleted"].ToInt64(), cancellation);
+        WriteAsync("delete", Matches(query), reply => reply["deleted"].ToInt64(), cancellation);
 
     public Task<IReadOnlyList<BsonDocument>> CommitAsync(Action<BucketBatch> add, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(add);
-        var batch = new BucketBatch(_arguments);
-        add(batch);
         return WriteAsync<IReadOnlyList<BsonDocument>>(
-            "transaction", batch.Close(), reply => [.. reply["results"].AsBsonArray.Cast<BsonDocument>()], cancellation);
+            "transaction", Fill, reply => [.. reply["results"].AsBsonArray.Cast<BsonDocument>()], cancellation);
+
+        BsonDocument Fill(CommandArguments write)
+        {
+            var batch = new BucketBatch(write);
+            add(batch);
+            return batch.Close();
+        }
     }
 
     public Task<bool> EnsureIndexAsync(string fields, bool unique = false, bool sparse = false, CancellationToken cancellation = default)
@@ -112,7 +121,7 @@ public sealed class BucketClient : IBucket
     }
 
     public Task<bool> DropIndexAsync(string fields, CancellationToken cancellation = default) =>
-        WriteAsync("drop-index", new("fields", fields), reply => reply["existed"].AsBoolean, cancellation);
+        WriteAsync("drop-index", new BsonDocument("fields", fields), reply => reply["existed"].AsBoolean, cancellation);
 
     public Task<bool> SetExpiryAsync(string field, TimeSpan? after, CancellationToken cancellation = default)
     {
@@ -126,10 +135,39 @@ public sealed class BucketClient : IBucket
     public ValueTask DisposeAsync() => new(WorkerPool.Shared.RunAsync(Dispose));
 
     private T? DocumentOf<T>(BsonDocument reply) =>
-        reply["document"] is BsonDocument document ? _types.Decode<T>(RawBson.Encode(document)) : default;
+        reply["document"] is BsonDocument document ? Types.Decode<T>(RawBson.Encode(document)) : default;
 
     private ValueTask<T?> ReadAsync<T>(string command, BsonDocument arguments, CancellationToken cancellation) =>
         _channel.ReadAsync(command, arguments, cancellation).Select(BucketCommands.Replies.Decode<T>).SingleOrDefaultAsync(cancellation);
+
+    private FindFirst Finder(CancellationToken cancellation) =>
+        query => ReadAsync<BsonDocument>("find", Query(query with { Limit = 1 }), cancellation).AsTask();
+
+    /// <summary>Repeats a write whose generated number another writer has taken. One of them always succeeds.</summary>
+    private Task<T> WriteAsync<T>(
+        string command, Func<CommandArguments, BsonDocument> fill, Func<BsonDocument, T> read, CancellationToken cancellation)
+    {
+        var write = new CommandArguments(Types, Finder(cancellation));
+        return RunAsync(fill(write));
+
+        async Task<T> RunAsync(BsonDocument arguments)
+        {
+            while (true)
+            {
+                await write.Objects.PrepareAsync().ConfigureAwait(false);
+                try
+                {
+                    var result = await WriteAsync(command, arguments, read, cancellation).ConfigureAwait(false);
+                    write.Objects.Complete();
+                    return result;
+                }
+                catch (BucketException e) when (e.Error == BucketError.DuplicateKey && write.Objects.NeedsNumbers)
+                {
+                    if (!await write.Objects.HasLostNumberAsync().ConfigureAwait(false)) throw;
+                }
+            }
+        }
+    }
 
     private async Task<T> WriteAsync<T>(string command, BsonDocument arguments, Func<BsonDocument, T> read, CancellationToken cancellation)
         => read(await _channel.WriteAsync(command, arguments, cancellation).ConfigureAwait(false));

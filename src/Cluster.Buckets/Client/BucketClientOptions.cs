@@ -25,5 +25,8 @@ public sealed class BucketClientOptions
     /// <inheritdoc cref="BucketOptions.NativeValues"/>
     public bool NativeValues { get; init; }
 
+    /// <summary>A cluster does not record it.</summary>
+    public BucketMapping Mapping { get; init; } = BucketMapping.Version2;
+
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 }

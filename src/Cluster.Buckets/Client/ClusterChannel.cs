@@ -114,7 +114,8 @@ internal sealed class ClusterChannel : IBucketChannel
             int node = _nodes.Current;
             var (reply, failure) = await AttemptAsync(node, command, query, body.WrittenMemory, cancellation).ConfigureAwait(false);
             if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
-            if (failure.IsAnswer) throw cause;
+            // An older node refuses an operator or an argument that it lacks before it looks for the receipt.
+            if (failure.IsAnswer && !(isInDoubt && IsUnknownToNode(cause))) throw cause;
             isInDoubt |= isWrite && failure.IsInDoubt;
             if (failure.IsTransient) _nodes.Failed(node);
             if (cause.BucketTime is { } time) Volatile.Write(ref _clockOffsetMillis, time - Now);
@@ -131,6 +132,9 @@ internal sealed class ClusterChannel : IBucketChannel
             await Task.Delay(PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
         }
     }
+
+    private static bool IsUnknownToNode(Exception cause) =>
+        cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);
 
     private async Task<(ReplyLines?, Failure?)> AttemptAsync(
         int node, string command, string query, ReadOnlyMemory<byte> body, CancellationToken cancellation)

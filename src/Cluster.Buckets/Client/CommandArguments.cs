@@ -2,9 +2,11 @@ using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
-/// <summary>Writes what <see cref="BucketArguments"/> reads.</summary>
-internal sealed class CommandArguments(TypedDocuments types)
+/// <summary>Writes what <see cref="BucketArguments"/> reads, for one write.</summary>
+internal sealed class CommandArguments(TypedDocuments types, FindFirst find)
 {
+    public ObjectWrite Objects { get; } = new(types, find, isInTransaction: false);
+
     public static BsonDocument Query(BucketQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
@@ -20,14 +22,23 @@ internal sealed class CommandArguments(TypedDocuments types)
         return arguments;
     }
 
-    public BsonDocument Insert<T>(IEnumerable<T> documents) => new("documents", new BsonArray(documents.Select(types.ForInsert)));
+    public static BsonDocument Matches(BucketQuery query) => Query(BucketQuery.ForWrite(query));
 
-    public BsonDocument Replace<T>(BsonValue id, T document, bool upsert) => new()
+    public BsonDocument Insert<T>(IEnumerable<T> documents) => new("documents", new BsonArray(documents.Select(Objects.Insert)));
+
+    public BsonDocument Replace<T>(BsonValue id, T document, bool upsert)
     {
-        ["id"] = id, ["document"] = types.ToDocument(document), ["upsert"] = upsert,
-        ["loadedId"] = types.StoredIdOf(document, id) ?? BsonNull.Value,
-    };
+        Objects.Avoid(id);
+        var ready = types.ReplacementOf(id, document, upsert);
+        var arguments = new BsonDocument
+        {
+            ["id"] = ready.Id, ["document"] = ready.Document, ["upsert"] = upsert, ["loadedId"] = ready.LoadedId ?? BsonNull.Value,
+        };
+        return ready.Members is not { } members ? arguments : arguments
+            .Add("members", new BsonDocument(members.Select(name => new BsonElement(name, true))))
+            .Add("anyCase", members.Comparer.Equals(StringComparer.OrdinalIgnoreCase));
+    }
 
     public BsonDocument Update(BucketQuery query, object update, bool upsert) =>
-        Query(query).Add("update", types.ToDocument(update)).Add("upsert", upsert);
+        Matches(query).Add("update", types.UpdateOf(query, update, upsert)).Add("upsert", upsert);
 }

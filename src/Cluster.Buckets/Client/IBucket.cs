@@ -36,7 +36,7 @@ public interface IBucket : IAsyncDisposable, IDisposable
     /// <summary>Streams the changes after a cursor: that of the status, or of the last change that was handled.</summary>
     IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default);
 
-    /// <summary>Returns the document's _id. A document without one gets an ObjectId.</summary>
+    /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
     Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default);
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>

@@ -15,7 +15,7 @@ internal static class BucketCommands
     public static readonly string[] Reads = ReadNames.Split(' '), Writes = WriteNames.Split(' ');
 
     /// <summary>Replies do not depend on the options for the application's types.</summary>
-    public static readonly TypedDocuments Replies = new(null, native: false);
+    public static readonly TypedDocuments Replies = new(null, () => new(BucketMapping.Version2, IsNative: false));
 
     private const string StepNames = "insert replace update delete find-and-modify index drop-index set-expiry delete-expired";
     private const int ChangesMax = 10_000;
@@ -139,7 +139,11 @@ internal static class BucketCommands
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
                 var loadedId = arguments.Optional("loadedId");
-                return transaction => new("existed", transaction.ReplaceLoaded(id, document, upsert, loadedId));
+                var members = arguments.Optional("members") is { } names
+                    ? JsonInput.AsDocument(names, "members").Names
+                        .ToHashSet(arguments.Flag("anyCase") ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal)
+                    : null;
+                return transaction => new("existed", transaction.Store(new(id, document, upsert, loadedId, members)));
             case "update" or "delete":
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
                 if (name == "delete") return transaction => new("deleted", Expect(transaction.Delete(query), expected));

@@ -36,6 +36,9 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>Precedes that, with the seconds and a colon. Earlier releases, which would keep the documents, refuse it too.</summary>
     private const string ExpiryMark = "$ttl";
 
+    /// <summary>The mapping of objects; 0 if the file does not record it.</summary>
+    public byte Mapping { get; init; }
+
     public bool HasExpiry => Array.Exists(Indexes, index => index.ExpirySeconds is not null);
 
     public IEnumerable<BucketQuery> ExpiredAt(DateTimeOffset now) =>
@@ -63,11 +66,15 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             rest = rest[end..];
         }
 
-        return new Catalog(meta.Commit.Sequence, MemoryMarshal.Read<CatalogCounters>(meta.Catalog), [.. indexes]);
+        return new Catalog(meta.Commit.Sequence, MemoryMarshal.Read<CatalogCounters>(meta.Catalog), [.. indexes])
+        {
+            Mapping = meta.Mapping,
+        };
     }
 
     public void Write(MetaPage meta)
     {
+        meta.Mapping = Mapping;
         meta.Catalog.Clear();
         MemoryMarshal.Write(meta.Catalog, Counters);
         var rest = meta.Catalog[CatalogCounters.Size..];

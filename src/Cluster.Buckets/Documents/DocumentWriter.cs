@@ -20,14 +20,17 @@ internal sealed class DocumentWriter
     public DocumentWriter(PageTransaction pages, Catalog catalog, BucketOptions options, CancellationToken cancellation)
     {
         (_pages, _counters, _indexes, _cancellation) = (pages, catalog.Counters, [.. catalog.Indexes], cancellation);
-        (Now, _newIndexes) = (options.Time.GetUtcNow(), options.NewIndexes());
+        (Now, _newIndexes, Mapping) = (options.Time.GetUtcNow(), options.NewIndexes(), catalog.Mapping);
         _trees = new TreeWriter(pages, cancellation);
         _changes = new ChangeLog(_trees, options.ChangeBytes, Now);
     }
 
     public DateTimeOffset Now { get; }
 
-    public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes]);
+    /// <inheritdoc cref="Catalog.Mapping"/>
+    public byte Mapping { get; set; }
+
+    public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes]) { Mapping = Mapping };
 
     public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query, _cancellation);
 
@@ -70,6 +73,7 @@ internal sealed class DocumentWriter
             throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
         }
 
+        QueryCursor.CheckDirections(_pages, Catalog, OrderedField.ParseList(fields), _cancellation);
         Initialize();
         _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes));
         Catalog.Write(_pages.Meta);

@@ -11,25 +11,10 @@ internal sealed class KeyRows
     private const int RowsMax = 100_000;
 
     private readonly StoredIndex _index;
-    private readonly List<(int Column, OrderedField Field)> _single = [];
-    private readonly List<(FieldPath Parent, KeyRows Below)> _shared = [];
+    private readonly FieldGroups<KeyRows> _fields;
 
-    public KeyRows(StoredIndex index, IEnumerable<(int Column, OrderedField Field)> fields)
-    {
-        _index = index;
-        foreach (var group in fields.GroupBy(entry => index.Version == KeyVersion.First ? null : ParentOf(entry.Field.Path)))
-        {
-            if (group.Key is not { } parent || group.Count() == 1)
-            {
-                _single.AddRange(group);
-                continue;
-            }
-
-            var below = group.Select(entry =>
-                (entry.Column, entry.Field with { Path = new FieldPath(entry.Field.Path.Text[(parent.Length + 1)..]) }));
-            _shared.Add((new FieldPath(parent), new KeyRows(index, below)));
-        }
-    }
+    public KeyRows(StoredIndex index, IEnumerable<(int Column, OrderedField Field)> fields) =>
+        (_index, _fields) = (index, new(fields, sharesArrays: index.Version != KeyVersion.First, below => new KeyRows(index, below)));
 
     /// <summary>The path up to the first place where it may fan out over an array; null if there is none.</summary>
     public static string? ParentOf(FieldPath path) =>
@@ -42,7 +27,7 @@ internal sealed class KeyRows
     {
         List<byte[]?[]> rows = [new byte[]?[_index.Fields.Length]];
         List<byte[]> keys = [];
-        foreach (var (column, field) in _single)
+        foreach (var (column, field) in _fields.Single)
         {
             field.GetKeys(root, keys, _index.Version);
             byte[]? missing = keys.Find(OrderedField.IsMissing);
@@ -52,7 +37,7 @@ internal sealed class KeyRows
             for (int i = 0; i < rows.Count; i++) rows[i][column] = keys[i / count];
         }
 
-        foreach (var (parent, below) in _shared)
+        foreach (var (parent, below) in _fields.Shared)
         {
             var elements = new Elements(below);
             parent.Any(root, elements);

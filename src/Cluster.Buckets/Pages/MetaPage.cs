@@ -20,6 +20,9 @@ internal readonly struct MetaPage(Page page)
 
     public ref int FirstFree => ref page.Next;
 
+    /// <summary>In a header field that page 0 does not use, and which earlier releases therefore keep.</summary>
+    public ref byte Mapping => ref page.Level;
+
     public Span<byte> Catalog => page.Bytes.AsSpan(CatalogOffset);
 
     public CommitId Commit => new(Generations[0].Generation, page.Sequence);

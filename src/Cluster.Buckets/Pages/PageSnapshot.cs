@@ -36,7 +36,7 @@ internal sealed class PageSnapshot(Pager pager, BucketState state) : IPageReader
             {
                 if (id >= PageCount || _preserved.ContainsKey(id)) continue;
                 byte[] bytes = read(id).Bytes;
-                long offset = (long)(_preserved.Count - PagesInMemoryMax) * Page.Size;
+                long offset = pager.IsInMemory ? -1 : (long)(_preserved.Count - PagesInMemoryMax) * Page.Size;
                 if (offset >= 0) RandomAccess.Write((_overflow ??= ScratchFile.Create(pager.Folder)).SafeFileHandle, bytes, offset);
                 _preserved[id] = (offset < 0 ? bytes : null, offset);
             }

@@ -54,6 +54,8 @@ internal sealed partial class Pager : IDisposable
 
     public string Folder => System.IO.Path.GetDirectoryName(Path)!;
 
+    public bool IsInMemory => _options.Files is MemoryFiles;
+
     public long WalBytes => _wal?.CommittedBytes ?? 0;
 
     /// <summary>A transaction moves its pages to the WAL when it holds more than this.</summary>

@@ -7,7 +7,7 @@ internal sealed class CompiledQuery(BucketQuery? query)
 {
     private readonly BucketQuery? _query = query;
 
-    public AndFilter Filter { get; } =
+    public AndFilter Filter { get; init; } =
         SoleId(query) is { } id ? new([IntervalFilter.Exactly(new(RawBson.IdName), [id])]) : new FilterParser().Parse(query?.Filter);
 
     public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
@@ -17,6 +17,10 @@ internal sealed class CompiledQuery(BucketQuery? query)
     public long Limit { get; } = NotNegative(query?.Limit ?? long.MaxValue, "limit");
 
     public Projection? Projection { get; } = Projection.Of(query?.Pick, query?.Omit);
+
+    /// <summary>For each field of the sort, what a document without it sorts by. The last in the filter counts.</summary>
+    public Computation?[] SortDefaults => field ??= Array.ConvertAll(
+        Sort, key => Filter.Parts.OfType<SortDefaults>().Select(part => part.Of(key.Path)).LastOrDefault(value => value is not null));
 
     public string? Hint => _query?.Hint;
 

@@ -6,19 +6,26 @@ namespace Cluster.Buckets;
 /// <summary>A compiled update. Every step sees the document as it was before the update.</summary>
 internal sealed class DocumentUpdate
 {
+    /// <summary>Computes missing fields, in its order and before all other steps.</summary>
+    public const string Defaults = "$defaults";
+
     /// <summary>MongoDB's order of steps: positions by number, other names by their bytes. A path is followed by those below it.</summary>
     private static readonly Comparer<FieldPath> PathOrder = Comparer<FieldPath>.Create((a, b) =>
         a.Names.Zip(b.Names, CompareNames).FirstOrDefault(order => order != 0, a.Names.Length - b.Names.Length));
 
     private readonly List<Step> _steps = [];
+    private readonly List<(FieldPath Path, Computation Value)> _defaults;
     private readonly UpdateExpressions _expressions;
 
     public DocumentUpdate(BsonDocument update, DateTimeOffset now)
     {
         if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected an operator such as $set");
-        _expressions = new UpdateExpressions(now);
         var filters = new FilterParser();
-        foreach (var element in update.Where(element => element.Name != "$unset"))
+        _expressions = new UpdateExpressions(now, filters);
+        Template = new(JsonInput.AsDocument(update.GetValue(UpsertTemplate.Operator, new BsonDocument()), UpsertTemplate.Operator));
+        _defaults = [.. JsonInput.AsDocument(update.GetValue(Defaults, new BsonDocument()), Defaults)
+            .Select(field => (FieldPath.Parse(field.Name), new Computation(field.Value, filters)))];
+        foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults or UpsertTemplate.Operator)))
         {
             var (name, fields) = element.Name is ['$', ..] ? (element.Name, element.Value) : ("$set", new BsonDocument(element));
             if (!UpdateOperator.Names.Contains(name))
@@ -35,13 +42,16 @@ internal sealed class DocumentUpdate
             _steps.AddRange(NamesOf(unset).Select(name => new Step("$unset", FieldPath.Parse(name), _ => null)));
 
         // What release 0.2.0 accepted keeps its order of steps, which becomes the order of new fields.
-        if (_steps.TrueForAll(step => step.Operator is "$set" or "$unset")) CheckNothingIsUndone();
-        else _steps = SortDisjoint(_steps, step => step.Path, "the update changes");
+        if (!_steps.TrueForAll(step => step.Operator is "$set" or "$unset"))
+            _steps = SortDisjoint(_steps, step => step.Path, "the update changes");
     }
+
+    public UpsertTemplate Template { get; }
 
     public static BsonValue? Child(BsonValue? parent, string name) => parent switch
     {
         BsonDocument document => document.GetValue(name, null),
+        BsonArray when name == "$" => throw BucketException.Invalid("$ in an array is not supported; name an element by its number"),
         BsonArray array when PositionOf(name) is { } position && position < array.Count => array[position],
         _ => null,
     };
@@ -71,6 +81,12 @@ internal sealed class DocumentUpdate
     {
         _expressions.BeginDocument();
         Pattern.BeginDocument();
+        foreach (var (path, value) in _defaults)
+        {
+            if (path.Names.Aggregate((BsonValue?)document, Child) is null && value.Of(document) is { IsBsonNull: false } loaded)
+                Set(document, path, _expressions.Copy(loaded));
+        }
+
         var values = _steps.ConvertAll(step => isNew || step.Operator != "$setOnInsert" ? step.Value(document) : null);
         foreach (var ((name, path, _), value) in _steps.Zip(values))
         {
@@ -90,22 +106,6 @@ internal sealed class DocumentUpdate
         (null, null) => string.CompareOrdinal(a, b),
         var (first, _) => first is null ? 1 : -1,
     };
-
-    /// <summary>Refuses a step that would undo a value which an earlier one has set.</summary>
-    private void CheckNothingIsUndone()
-    {
-        var later = new HashSet<string>();
-        foreach (var (name, path, _) in Enumerable.Reverse(_steps))
-        {
-            for (int end = path.Text.Length; name == "$set" && end > 0; end = path.Text.LastIndexOf('.', end - 1))
-            {
-                if (later.Contains(path.Text[..end]))
-                    throw BucketException.Invalid($"the update sets {path.Text}, and also replaces or removes {path.Text[..end]}");
-            }
-
-            later.Add(path.Text);
-        }
-    }
 
     private static BsonValue Set(BsonValue parent, string name, BsonValue value, FieldPath path)
     {

@@ -12,6 +12,12 @@ internal sealed class FilterParser
     /// <summary>Matches everything, and gives fields to the document that an upsert inserts.</summary>
     public const string OnInsert = "$onInsert";
 
+    /// <summary>Has conditions on fields whose names begin with $, such as a type marker.</summary>
+    public const string Field = "$field";
+
+    private static readonly string[] Operators = ("$eq $ne $lt $lte $gt $gte $in $nin $between $startsWith $endsWith $regex $options "
+        + "$exists $notExists $not $all $size $elemMatch $any $and $or $nor $mod").Split(' ');
+
     private int _patternSize;
 
     /// <summary>Whether the value tests one value, as opposed to being data or a filter of a document.</summary>
@@ -29,6 +35,10 @@ internal sealed class FilterParser
             else if (name == "$or") parts.Add(new OrFilter(Branches(name, value, depth, hasThis)));
             else if (name == "$nor") parts.Add(new NotFilter(new OrFilter(Branches(name, value, depth, hasThis))));
             else if (name == OnInsert) JsonInput.AsDocument(value, name);
+            else if (name == Computation.Operator) parts.Add(new ComputedFilter(new Computation(value, this)));
+            else if (name == SortDefaults.Operator) parts.Add(new SortDefaults(JsonInput.AsDocument(value, name), this));
+            else if (name == Field)
+                parts.AddRange(JsonInput.AsDocument(value, name).Select(own => ParseField(FieldPath.ParseAny(own.Name), own.Value, depth)));
             else if (name == This && hasThis) parts.AddRange(ParseField(FieldPath.Self, value, depth).Parts);
             else if (name.StartsWith('$')) throw BucketException.Invalid($"unknown operator {name}; expected a field, $and, $or or $nor");
             else parts.AddRange(ParseField(FieldPath.Parse(name), value, depth).Parts);
@@ -60,7 +70,7 @@ internal sealed class FilterParser
         RawBson.CheckDepth(depth);
         if (value.IsBsonRegularExpression)
             throw BucketException.Invalid($"a pattern for {path} must stand alone, or in $regex, $not, $in, $nin or $all");
-        if (value is BsonDocument { ElementCount: > 0 } inner && inner.Names.All(name => name is ['$', ..] and not "$ref"))
+        if (value is BsonDocument { ElementCount: > 0 } inner && inner.Names.All(Operators.Contains))
             throw BucketException.Invalid($"{inner.GetElement(0).Name} is not supported inside a value for {path}; for data, use $eq");
         foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) Data(path, part, depth + 1);
         return value;

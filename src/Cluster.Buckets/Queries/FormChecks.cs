@@ -34,11 +34,16 @@ internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(
 
     private readonly byte _rank = KeyBuffer.Encode(sample)[0];
 
+    /// <summary>A filter that fails on every document. It does on earlier releases too, which only lack the reason.</summary>
+    public static BsonDocument Refusal(string reason) => new(RawBson.IdName, new BsonDocument(Operator, new BsonJavaScript(reason)));
+
     public override bool Matches(RawValue root) => !base.Matches(root);
 
     protected override bool Test(RawValue value)
     {
-        if (value.IsContainer || value.Type == BsonType.Null || KeyBuffer.Encode(value)[0] == _rank) return false;
+        if (sample is BsonJavaScript reason) throw BucketException.Invalid(reason.Code);
+        if (value.Type == sample.BsonType || value.IsContainer || value.Type == BsonType.Null || KeyBuffer.Encode(value)[0] == _rank)
+            return false;
         throw BucketException.Invalid($"the filter tests {Path} as {sample.BsonType}, but a document has it as {value.Type}; "
             + "check NativeValues and the converters, or convert the stored values");
     }

@@ -26,6 +26,15 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
         if (sort.Length > 0 && !isOrdered && Whole() is { Direction: not 0 } whole) plans.Add([whole]);
     }
 
+    public bool HasEmptyScan()
+    {
+        var plans = new List<IndexScan[]>();
+        AddScans(plans);
+        foreach (var plan in plans)
+            if (plan[0].Ranges.TrueForAll(IsEmpty)) return true;
+        return false;
+    }
+
     /// <summary>Null for a sparse index.</summary>
     public IndexScan? Whole() => Bound([]);
 

@@ -26,6 +26,7 @@ internal sealed class QueryCursor : IDisposable
             query = query.WithId(other);
         }
 
+        CheckDirections(pages, catalog, query.Sort, cancellation);
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
         _scans = plan.Scans;
@@ -36,6 +37,22 @@ internal sealed class QueryCursor : IDisposable
     public long Record => _matches.Current;
 
     private bool SortsInMemory => _query.Sort.Length > 0 && _scans is not [{ Direction: not 0 }];
+
+    /// <summary>Refuses "age desc" if no document has a field of that name, while one has "age".</summary>
+    public static void CheckDirections(IPageReader pages, Catalog catalog, OrderedField[] fields, CancellationToken cancellation)
+    {
+        foreach (var field in fields)
+        {
+            if (field.MayMean is [_, ..] meant && !Occurs(field.Path) && Occurs(new FieldPath(meant)))
+                throw BucketException.Invalid($"expected fields in the form city,-age; if '{field.Path}' is a name, use double quotes");
+        }
+
+        bool Occurs(FieldPath path)
+        {
+            using var holders = new QueryCursor(pages, catalog, new(null) { Filter = new([new ExistsFilter(path)]) }, cancellation);
+            return holders.MoveNext();
+        }
+    }
 
     public bool MoveNext()
     {
@@ -169,15 +186,16 @@ internal sealed class QueryCursor : IDisposable
         var first = new PriorityQueue<byte[], byte[]>(KeyOrder.Descending);
         using var lease = new MemoryLease(MemoryBudget.OfProcess);
         long bytes = 0;
-        var keys = new List<byte[]>();
+        var keys = new SortKeys(_query.Sort.Length, _query.Sort.Index());
         foreach (long _ in matches)
         {
             byte[] key = [];
-            var document = _documents!.Value;
-            foreach (var field in _query.Sort)
+            var row = keys.Of(RawValue.Document(_documents!.Value));
+            for (int i = 0; i < row.Length; i++)
             {
-                field.GetKeys(RawValue.Document(document), keys);
-                key = [.. key, .. keys.Min(KeyOrder.Ascending)!];
+                if (OrderedField.IsMissing(row[i]!) && _query.SortDefaults[i]?.Of(RawBson.Decode(_documents.Value.ToArray())) is { } value)
+                    row[i] = KeyBuffer.Copy(KeyBuffer.Encode(value), _query.Sort[i].IsDescending);
+                key = [.. key, .. row[i]!];
             }
 
             key = [.. key, .. _documents.Key];

@@ -1,4 +1,5 @@
 using Cluster.Storage.Buckets;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -14,17 +15,51 @@ internal static class QueryPlanner
     /// <summary>A sort in memory reads each document twice.</summary>
     private const int SortFactor = 2;
 
+    private const int SimplifiedPartsMax = 64;
+
     public static ChosenPlan Plan(IPageReader pages, CompiledQuery query, StoredIndex[] indexes)
     {
         double wanted = (double)query.Offset + query.Limit;
-        if (query.Hint is null) return Choose(pages, query.Filter, query.Sort, wanted, indexes);
+        var (filter, sort) = (WithoutEmptyBranches(pages, query.Filter, indexes), query.Sort);
+        for (int i = 0; i < sort.Length; i++)
+        {
+            // An index has null for a missing field, not its default.
+            if (query.SortDefaults[i] is not null
+                && !IsEmpty(pages, new([.. filter.Parts, IntervalFilter.AnyOf(sort[i].Path, [BsonNull.Value])]), indexes))
+                sort = [];
+        }
+
+        if (query.Hint is null) return Choose(pages, filter, sort, wanted, indexes);
         if (query.Hint == NoIndex) return new([]);
         var hinted = StoredIndex.Find(indexes, query.Hint) ?? throw BucketException.Invalid(
             $"the hint {query.Hint} names no index; expected {string.Join("; ", indexes.Select(index => index.Name))} or {NoIndex}");
-        if (Choose(pages, query.Filter, query.Sort, wanted, [hinted]) is { Scans: not [] } plan) return plan;
-        return new([new IndexBounds(pages, hinted, query.Filter, query.Sort).Whole()
+        if (Choose(pages, filter, sort, wanted, [hinted]) is { Scans: not [] } plan) return plan;
+        return new([new IndexBounds(pages, hinted, filter, sort).Whole()
             ?? throw BucketException.Invalid($"the hint {hinted.Name} names a sparse index, which may lack matches of this filter")]);
     }
+
+    /// <summary>
+    /// A typed filter has alternatives such as "is 0, or is missing". Where an index shows that no document lacks the field, the first
+    /// alone can use further fields of an index, and its order.
+    /// </summary>
+    private static AndFilter WithoutEmptyBranches(IPageReader pages, AndFilter filter, StoredIndex[] indexes)
+    {
+        for (int i = 0; i < Math.Min(filter.Parts.Count, SimplifiedPartsMax); i++)
+        {
+            if (filter.Parts[i] is not OrFilter { Branches: [var first, _, ..] branches }) continue;
+            var others = filter.Parts;
+            if (!branches.Skip(1).All(branch => branch.Parts is [IntervalFilter { MatchesNull: true }, NotFilter, ..]
+                && IsEmpty(pages, new([.. branch.Parts, .. others]), indexes)))
+                continue;
+            (filter, i) = (new([.. others[..i], .. first.Parts, .. others[(i + 1)..]]), -1);
+        }
+
+        return filter;
+    }
+
+    /// <summary>Whether an index proves that nothing matches.</summary>
+    private static bool IsEmpty(IPageReader pages, AndFilter filter, StoredIndex[] indexes) =>
+        Array.Exists(indexes, index => new IndexBounds(pages, index, filter, []).HasEmptyScan());
 
     private static ChosenPlan Choose(IPageReader pages, AndFilter filter, OrderedField[] sort, double wanted, StoredIndex[] indexes)
     {

@@ -3,7 +3,7 @@ using MongoDB.Bson;
 namespace Cluster.Buckets;
 
 /// <summary>Compiles the values of an update. A result shares nothing with the document or with the update.</summary>
-internal sealed class UpdateExpressions(DateTimeOffset now)
+internal sealed class UpdateExpressions(DateTimeOffset now, FilterParser filters)
 {
     private const long CopiedBytesMax = 2L * RawBson.SizeMax;
     private const int BytesPerValue = 8;
@@ -40,6 +40,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
     private Func<BsonDocument, BsonValue> CompileCall(string name, BsonValue operand, int depth)
     {
         if (name == "$literal") return _ => operand.DeepClone();
+        if (name == Computation.Operator && new Computation(operand, filters) is var computed) return own => Copy(computed.Of(own));
         var argument = Compile(operand, depth + 1);
         if (name == "$isoDateTime") return document => IsoDate.Parse((argument(document) as BsonString)?.Value, name);
         Func<BsonArray, BsonValue> combine = name switch
@@ -54,7 +55,7 @@ internal sealed class UpdateExpressions(DateTimeOffset now)
     }
 
     /// <summary>A short update can refer to a large field many times, so checking only the result would be too late.</summary>
-    private BsonValue Copy(BsonValue field) => (_copiedBytes += EstimateSize(field)) <= CopiedBytesMax
+    public BsonValue Copy(BsonValue field) => (_copiedBytes += EstimateSize(field)) <= CopiedBytesMax
         ? field.DeepClone()
         : throw BucketException.Invalid("the update copies more than 32 MiB within one document");
 

@@ -5,13 +5,14 @@ namespace Cluster.Buckets;
 /// <summary>Builds the document that an upsert inserts: the fields that a valid filter fixes to one value, and then the update.</summary>
 internal static class UpsertDocument
 {
-    public static BsonDocument Of(BsonDocument filter, DocumentUpdate update)
+    public static BsonDocument Of(BsonDocument filter, DocumentUpdate update, Func<long, BsonValue> nextNumber)
     {
-        var document = new BsonDocument();
+        var document = update.Template.Begin();
         foreach (var (path, value) in DocumentUpdate.SortDisjoint(FixedBy(filter), field => field.Path, "the filter of the upsert fixes"))
             DocumentUpdate.Set(document, path, value.DeepClone());
         var wanted = document.GetValue(RawBson.IdName, null)?.DeepClone();
-        var id = update.Apply(document, isNew: true).GetValue(RawBson.IdName, null) ?? ObjectId.GenerateNewId();
+        update.Template.Finish(update.Apply(document, isNew: true), nextNumber);
+        var id = document.GetValue(RawBson.IdName, null) ?? ObjectId.GenerateNewId();
         if (wanted is not null && KeyOrder.Compare(KeyBuffer.Encode(wanted), KeyBuffer.Encode(id)) != 0)
             throw BucketException.Invalid($"_id cannot change from {wanted.ToJson()}, which the filter of the upsert gives");
         document.Remove(RawBson.IdName);
@@ -23,7 +24,7 @@ internal static class UpsertDocument
         filter.AsBsonDocument.SelectMany(part => (part.Name, part.Value) switch
         {
             ("$and", _) or ("$or", BsonArray { Count: 1 }) => part.Value.AsBsonArray.SelectMany(FixedBy),
-            (FilterParser.OnInsert, BsonDocument fields) => fields.Select(field => (FieldPath.Parse(field.Name), field.Value)),
+            (FilterParser.OnInsert, BsonDocument fields) => fields.Select(field => (FieldPath.ParseAny(field.Name), field.Value)),
             (['$', ..], _) => [],
             _ => ValuesOf(part.Value).Select(value => (FieldPath.Parse(part.Name), value)),
         });

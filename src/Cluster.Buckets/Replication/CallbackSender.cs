@@ -35,6 +35,9 @@ internal sealed class CallbackSender : IDisposable
     /// <summary>The acknowledged state, from which deltas are made. Dropped after a failure, when the replica's state is unknown.</summary>
     private PageSnapshot? _basis;
 
+    /// <summary>Without its cursor, this is how a flush asks an idle replica: it ignores the batch, unless it was replaced.</summary>
+    private ReplicationBatch? _lastAccepted;
+
     public CallbackSender(
         BatchSource source, Func<ReplicationBatch, CancellationToken, Task<ReplicationResult>> callback, ReplicationOptions options)
     {
@@ -45,11 +48,11 @@ internal sealed class CallbackSender : IDisposable
 
     public ReplicationStatus Status => _status;
 
-    /// <summary>An attempt that trusts no earlier acknowledgement, if it can ask the replica.</summary>
+    /// <summary>An attempt that trusts no earlier acknowledgement.</summary>
     public Task<ReplicationResult> FlushAsync()
     {
         Volatile.Write(ref _isFetchDue, true);
-        return SendAsync();
+        return SendAsync(isFlush: true);
     }
 
     /// <summary>Starts an attempt in the background, unless one is already waiting for its turn.</summary>
@@ -59,13 +62,13 @@ internal sealed class CallbackSender : IDisposable
     }
 
     /// <summary>Failures are reported in the result and in <see cref="Status"/>.</summary>
-    public async Task<ReplicationResult> SendAsync(bool isSignaled = false)
+    public async Task<ReplicationResult> SendAsync(bool isSignaled = false, bool isFlush = false)
     {
         await _turn.WaitAsync().ConfigureAwait(false);
         if (isSignaled) Interlocked.Exchange(ref _isSignaled, 0);
         try
         {
-            return Record(_isDisposed ? ReplicationResult.ReplicaUnavailable : await TransferAsync().ConfigureAwait(false), null);
+            return Record(_isDisposed ? ReplicationResult.ReplicaUnavailable : await TransferAsync(isFlush).ConfigureAwait(false), null);
         }
         catch (Exception e)
         {
@@ -101,7 +104,7 @@ internal sealed class CallbackSender : IDisposable
         Signal();
     }
 
-    private async Task<ReplicationResult> TransferAsync()
+    private async Task<ReplicationResult> TransferAsync(bool isFlush)
     {
         bool isDue = Interlocked.Exchange(ref _isFetchDue, false) || _next is null || _status.Failures > 0;
         if (isDue && _options.ReplicaCursor is { } fetch && await CallAsync(fetch).ConfigureAwait(false) is var cursor && cursor != _next)
@@ -113,12 +116,13 @@ internal sealed class CallbackSender : IDisposable
         var snapshot = _source.ReadAll(_next ?? default, _options.MaxBatchBytes, _basis, out var batches);
         try
         {
+            if (isFlush && _lastAccepted is { } last && last.Next == _next) batches = batches.DefaultIfEmpty(last);
             foreach (var batch in batches)
             {
                 if (_isDisposed) return ReplicationResult.ReplicaUnavailable;
                 var result = await CallAsync(cancellation => _callback(batch, cancellation)).ConfigureAwait(false);
                 if (result != ReplicationResult.Ok) return result;
-                (_next, _stalls) = (batch.Next, 0);
+                (_next, _stalls, _lastAccepted) = (batch.Next, 0, _options.ReplicaCursor is null ? batch : null);
             }
 
             _status = _status with { Acknowledged = ReplicationCursor.At(snapshot.State.Commit) };

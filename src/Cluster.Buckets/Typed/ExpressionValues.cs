@@ -1,6 +1,9 @@
+using System.Collections;
 using System.Globalization;
 using System.Linq.Expressions;
 using System.Reflection;
+using System.Text.RegularExpressions;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -47,7 +50,37 @@ internal static class ExpressionValues
         }
     }
 
-    private static Type Plain(Type type) =>
+    public static bool IsNullable(Expression value) => Nullable.GetUnderlyingType(value.Type) is not null;
+
+    public static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == nameof(System) || type == typeof(ObjectId);
+
+    public static BucketException Refuse(Expression part, string reason) =>
+        BucketException.Invalid($"cannot translate {Regex.Replace($"{part}", @"value\([^)]*\)\.", "")}: {reason}"); // without closures
+
+    public static object? ValueOf(Expression value) =>
+        IsConstant(value) ? Evaluate(value) : throw Refuse(value, "expected a value that does not depend on the document");
+
+    public static object?[] ValuesOf(Expression list)
+    {
+        if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
+        object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
+        bool isUsual = comparer is null || comparer == StringComparer.Ordinal
+            || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
+        return isUsual && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
+    }
+
+    public static bool IgnoresCase(Expression comparison) => ValueOf(comparison) switch
+    {
+        StringComparison.Ordinal => false,
+        StringComparison.OrdinalIgnoreCase => true,
+        _ => throw Refuse(comparison, "strings compare only as Ordinal or OrdinalIgnoreCase"),
+    };
+
+    /// <summary>The keys of a dictionary, and a wrapper of a set, do not show their comparer.</summary>
+    private static bool IgnoresCase(IEnumerable values) => values is ICollection<string?> texts and not IList
+        && texts.SelectMany(text => new[] { text?.ToUpperInvariant(), text?.ToLowerInvariant() }).Except(texts).Take(1).Any(texts.Contains);
+
+    public static Type Plain(Type type) =>
         Nullable.GetUnderlyingType(type) is { } inner ? Plain(inner) : type.IsEnum ? Enum.GetUnderlyingType(type) : type;
 
     private static bool Widens(Type from, Type to) => to.IsAssignableFrom(from) || (Type.GetTypeCode(from), Type.GetTypeCode(to))

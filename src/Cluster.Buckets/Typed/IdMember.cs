@@ -9,7 +9,7 @@ using static Cluster.Buckets.MemberRules;
 namespace Cluster.Buckets;
 
 /// <summary>The member that identifies an object. One that is not named _id keeps its own field too, for the filters that use it.</summary>
-internal sealed class IdMember(JsonPropertyInfo member)
+internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)
 {
     public static readonly BsonValue[] Unset =
     [
@@ -18,26 +18,50 @@ internal sealed class IdMember(JsonPropertyInfo member)
 
     private readonly Type _type = Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType;
 
-    private readonly bool _isMutable = member.AttributeProvider is FieldInfo { IsInitOnly: false }
+    public bool IsMutable { get; } = member.AttributeProvider is FieldInfo { IsInitOnly: false }
         || (member.AttributeProvider as PropertyInfo)?.SetMethod?.ReturnParameter.GetRequiredCustomModifiers()
             .Contains(typeof(IsExternalInit)) == false;
 
     public string Name => member.Name;
 
-    /// <summary>A member that is merely named Id may repeat.</summary>
-    public bool IsUnique { get; } = member.Name == RawBson.IdName || IsMarked(member);
+    /// <summary>Under the earlier mappings, a member that is merely named Id may repeat.</summary>
+    public bool IsUnique { get; } = mapping.IsStrict || member.Name == RawBson.IdName || IsMarked(member);
 
-    public static IdMember? Of(JsonTypeInfo type)
+    /// <summary>Whether an insert makes it the _id.</summary>
+    public bool IsKey => mapping.FollowsModel || Name == RawBson.IdName;
+
+    /// <summary>The highest number that is generated for it; 0 if none is.</summary>
+    public long NumberMax => !IsGenerated ? 0 : _type == typeof(int) ? int.MaxValue : _type == typeof(long) ? long.MaxValue : 0;
+
+    /// <summary>It is generated if it is unset, and otherwise always equals _id.</summary>
+    public bool IsGenerated => mapping.IsStrict && (member.Set is not null || member.AssociatedParameter is not null)
+        && Array.Exists(Unset, Takes);
+
+    public static IdMember? Of(JsonTypeInfo type, Contracts contracts)
     {
-        var stored = type.Properties.Where(member => member.Get is not null && AttributeOf<BsonIgnoreAttribute>(member) is null).ToList();
+        var stored = type.Properties.Where(member => !contracts.IsIgnored(member)).ToList();
         var found = stored.Find(member => member.Name == RawBson.IdName)
             ?? stored.Find(IsMarked)
             ?? stored.Find(member => member.AttributeProvider is MemberInfo { Name: "Id" }
                 && AttributeOf<JsonPropertyNameAttribute>(member) is null);
-        return found is null ? null : new IdMember(found);
+        return found is null ? null : new IdMember(found, contracts.Mapping);
     }
 
-    public static bool IsUnset(BsonValue? id) => id is null or BsonArray || Unset.Contains(id);
+    public static bool IsUnset(BsonValue? id) => id is null or BsonArray or BsonInt64 { Value: 0 } || Unset.Contains(id);
+
+    public static void CheckSame(BsonValue? own, BsonValue key)
+    {
+        if (IsUnset(own) || own!.CompareTo(key) == 0 || BucketQuery.ById(own).OtherId == key || BucketQuery.ById(key).OtherId == own)
+            return;
+        throw BucketException.Invalid(
+            $"an object has the id {own}, but the _id {key}; Version3 needs them equal, and Convert replaces a generated _id");
+    }
+
+    /// <summary>New objects would overwrite each other.</summary>
+    public static void CheckUpsert(BsonValue key)
+    {
+        if (IsUnset(key)) throw BucketException.Invalid($"an upsert needs an id, not {key.ToJson()}; insert a new object");
+    }
 
     /// <summary>Whether the member can be read from that id.</summary>
     public bool Takes(BsonValue id) => member.CustomConverter is null && id switch
@@ -50,13 +74,31 @@ internal sealed class IdMember(JsonPropertyInfo member)
         _ => false,
     };
 
-    /// <summary>A generated id in the member's type; null if it has no such form.</summary>
-    public BsonValue? FormOf(ObjectId id) => !Takes(id) ? null : _type == typeof(string) ? new BsonString($"{id}") : new BsonObjectId(id);
+    /// <summary>Whether the member is loaded from _id. <see cref="ReadsId"/> is the same as a filter.</summary>
+    public bool Reads(BsonValue id, BsonValue? own) => Takes(id) && (own is null || (IsUnset(own) && mapping.FillsUnsetId(id.IsObjectId)));
+
+    public BsonDocument ReadsId()
+    {
+        var (unset, absent) = (new BsonDocument(Name, new BsonDocument("$in", new BsonArray(Unset))), MemberConditions.Absent(Name));
+        var isGenerated = new BsonDocument(RawBson.IdName, new BsonDocument("$gte", ObjectId.Empty));
+        var fromOther = MemberConditions.Join("$and", mapping.FillsUnsetId(false) ? unset : absent, MemberConditions.Negate(isGenerated));
+        return Takes(ObjectId.Empty) ? MemberConditions.Join("$or", fromOther, mapping.FillsUnsetId(true) ? unset : absent) : fromOther;
+    }
+
+    /// <summary>A new _id, unless that is a number.</summary>
+    public BsonValue Generate() => !IsGenerated || _type != typeof(Guid) ? ObjectId.GenerateNewId()
+        : mapping.IsNative ? new BsonBinaryData(Guid.CreateVersion7(), GuidRepresentation.Standard)
+        : new BsonString($"{Guid.CreateVersion7()}");
+
+    /// <summary>An _id as the member's own field has it; null if it has no such form.</summary>
+    public BsonValue? FormOf(BsonValue id) => !Takes(id) ? null : id.IsObjectId && _type == typeof(string) ? new BsonString($"{id}") : id;
 
     /// <summary>An immutable object stays as it is: it may be the template of others.</summary>
     public void Assign(object target, BsonValue id)
     {
-        if (_isMutable) member.Set?.Invoke(target, BsonTypeMapper.MapToDotNetValue(id));
+        if (!IsMutable) return;
+        member.Set?.Invoke(target, _type == typeof(long) ? id.ToInt64()
+            : _type == typeof(Guid) && id.IsString ? Guid.Parse(id.AsString) : BsonTypeMapper.MapToDotNetValue(id));
     }
 
     private static bool IsMarked(JsonPropertyInfo member) =>

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -10,7 +11,7 @@ using MongoDB.Bson.Serialization.Attributes;
 namespace Cluster.Buckets;
 
 /// <summary>Changes the serializer's contracts, whose defaults suit messages: here a member comes back, or its write fails.</summary>
-internal sealed class MemberRules(JsonSerializerOptions options, bool native)
+internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping)
 {
     private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
@@ -18,7 +19,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
     private static readonly Type[] Stacks =
         [typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>)];
 
-    private readonly ReadableTypes _readable = new(options);
+    private readonly ReadableTypes _readable = new(options, mapping);
 
     /// <summary>Set when this thread writes an object of which only a trial can show that it comes back.</summary>
     [field: ThreadStatic]
@@ -30,22 +31,24 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
     public static T? AttributeOf<T>(JsonPropertyInfo member)
         where T : Attribute => (member.AttributeProvider as MemberInfo)?.GetCustomAttribute<T>();
 
+    public bool IsIgnored(JsonPropertyInfo member) => mapping.FollowsModel && AttributeOf<BsonIgnoreAttribute>(member) is not null;
+
     public void Apply(JsonTypeInfo type)
     {
         if (type.Kind != JsonTypeInfoKind.None && type.Type.IsGenericType && Stacks.Contains(type.Type.GetGenericTypeDefinition()))
             type.OnSerializing += _ => NeedsTrial = true;
         if (type.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(type.Type) is not null) return;
-        foreach (var callback in type.Properties.Where(IsCallback).ToList()) type.Properties.Remove(callback);
         var members = MembersOf(type.Type).ToList();
         bool hasHiddenState = members.Any(member => member is FieldInfo { IsPublic: false } field
             && !field.FieldType.IsSubclassOf(typeof(Delegate))
             && !type.Properties.Any(known => field.Name.StartsWith($"<{NameOf(known)}>", StringComparison.Ordinal)
                 || (IsNamedAfter(field, known) && (known.Set is not null || known.AssociatedParameter is not null))));
-        bool isDoubtful = false;
+        bool isConstructed = !ReadableTypes.CanCreate(type) && TryConstruct(type, members);
+        bool isDoubtful = mapping.IsStrict && !ReadableTypes.CanCreate(type);
         foreach (var member in type.Properties)
         {
             if (member.Get is null) continue;
-            if (AttributeOf<BsonIgnoreAttribute>(member) is not null)
+            if (IsIgnored(member))
             {
                 (member.ShouldSerialize, member.IsRequired) = ((_, _) => false, false);
                 continue;
@@ -53,8 +56,15 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
 
             Rename(type, member);
             KeepNumbersAsStrings(type, member);
-            if (member.Set is not null || member.AssociatedParameter is not null || IsLeftOut(member, options)) continue;
-            isDoubtful |= _readable.CanRead(member)
+            if (member.Set is not null || member.AssociatedParameter is not null)
+            {
+                isDoubtful |= mapping.IsStrict && !_readable.CanRead(member);
+                continue;
+            }
+
+            if (IsLeftOut(member, options)) continue;
+            isDoubtful |= isConstructed && mapping.IsStrict;
+            isDoubtful |= isConstructed || _readable.CanRead(member)
                 ? !MakeSettable(type, member) && hasHiddenState
                 : hasHiddenState || members.Any(own => own is FieldInfo && own.Name.TrimStart('<').Split('>')[0] == NameOf(member));
         }
@@ -63,7 +73,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
         string? refusal = lost is not null
             ? $"{type.Type.Name}.{lost.Name} would not be stored; mark it with [JsonInclude]"
             : hasHiddenState && type.Properties.Count == 0 ? $"{type.Type.Name} has only private data; give it a JsonConverter" : null;
-        if (!isDoubtful && refusal is null && type.Type.IsSealed) return;
+        if (!mapping.FollowsModel || (!isDoubtful && refusal is null && type.Type.IsSealed)) return;
         type.OnSerializing += value =>
         {
             NeedsTrial |= isDoubtful;
@@ -72,6 +82,18 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
     }
 
     public static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
+
+    /// <summary>Uses a constructor without parameters, however private. A type whose fields are all stored needs none.</summary>
+    private static bool TryConstruct(JsonTypeInfo type, List<MemberInfo> members)
+    {
+        if (type.Type.IsAbstract || type.Type.Namespace?.Split('.')[0] == nameof(System)) return false;
+        if (type.Type.GetConstructor(Own, Type.EmptyTypes) is { } constructor) type.CreateObject = () => constructor.Invoke(null);
+        else if (members.OfType<FieldInfo>().All(IsStored)) type.CreateObject = () => RuntimeHelpers.GetUninitializedObject(type.Type);
+        return type.CreateObject is not null;
+
+        bool IsStored(FieldInfo field) => type.Properties.Any(known =>
+            known.Get is not null && (IsNamedAfter(field, known) || field.Name == $"<{NameOf(known)}>k__BackingField"));
+    }
 
     private static bool IsNamedAfter(FieldInfo field, JsonPropertyInfo member) =>
         field.Name.TrimStart('_').Equals(NameOf(member), StringComparison.OrdinalIgnoreCase);
@@ -136,9 +158,6 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
             ?? field.FieldType.GetConstructor([value.GetType()])?.Invoke([value])
             ?? throw BucketException.Invalid($"{field.DeclaringType!.Name}.{field.Name} cannot be set; give its property a private setter");
 
-    private static bool IsCallback(JsonPropertyInfo member) => member.PropertyType.IsSubclassOf(typeof(Delegate))
-        && member is { AttributeProvider: FieldInfo, CustomConverter: null, AssociatedParameter: null };
-
     /// <summary>The serializer applies these options to all but collections. A setter would undo them.</summary>
     public static bool IsLeftOut(JsonPropertyInfo member, JsonSerializerOptions options) =>
         (member.AttributeProvider is FieldInfo ? options.IgnoreReadOnlyFields : options.IgnoreReadOnlyProperties)
@@ -149,7 +168,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, bool native)
         if (AttributeOf<BsonElementAttribute>(member)?.ElementName is not { } name || name == RawBson.IdName
             || AttributeOf<JsonPropertyNameAttribute>(member) is not null)
             return;
-        (member.Name, name) = native ? (name, member.Name) : (member.Name, name);
+        (member.Name, name) = mapping.IsNative ? (name, member.Name) : (member.Name, name);
         if (name != member.Name) OtherNames[(type.Type, member.Name)] = name;
     }
 }

@@ -5,14 +5,16 @@ using System.Text.Json.Serialization.Metadata;
 namespace Cluster.Buckets;
 
 /// <summary>Knows what the serializer can write but not create. A setter for such a member would make its owner unreadable.</summary>
-internal sealed class ReadableTypes(JsonSerializerOptions options)
+internal sealed class ReadableTypes(JsonSerializerOptions options, Mapping mapping)
 {
     /// <summary>Without the member rules, which ask while their contracts are incomplete.</summary>
-    private JsonSerializerOptions Plain => field ??= TypedDocuments.With(ValueConverters.ForReading(native: false), new(options)
-    {
-        IncludeFields = true,
-        TypeInfoResolver = options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver(),
-    });
+    private JsonSerializerOptions Plain =>
+        field ??= Contracts.With(ValueConverters.ForReading(native: false), new FieldRules(options, mapping).Apply(_ => { }));
+
+    /// <summary>Whether the serializer has a constructor, and a member for each of its parameters.</summary>
+    public static bool CanCreate(JsonTypeInfo type) => type.CreateObject is not null
+        || (type.ConstructorAttributeProvider as MethodBase)?.GetParameters().Length
+            == type.Properties.Count(member => member.AssociatedParameter is { IsMemberInitializer: false });
 
     public bool CanRead(JsonPropertyInfo member) => CanRead(member, []);
 
@@ -25,8 +27,7 @@ internal sealed class ReadableTypes(JsonSerializerOptions options)
         if (info.Kind == JsonTypeInfoKind.None || info.PolymorphismOptions is not null) return true;
         if (info.Kind == JsonTypeInfoKind.Object)
         {
-            int bound = info.Properties.Count(member => member.AssociatedParameter is not null);
-            return (info.CreateObject is not null || (info.ConstructorAttributeProvider as MethodBase)?.GetParameters().Length == bound)
+            return CanCreate(info)
                 && info.Properties.All(member => member is { Set: null, AssociatedParameter: null } || CanRead(member, seen));
         }
 

@@ -1,3 +1,6 @@
+using System.Collections;
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -7,88 +10,164 @@ using MongoDB.Bson.Serialization.Attributes;
 namespace Cluster.Buckets;
 
 /// <summary>A place in the stored form of a type. Its name and its values come from the contracts that write the documents.</summary>
-/// <param name="Path">Empty for the document, or the element, that a filter tests.</param>
-internal sealed record StoredMember(string Path, Type Type, JsonSerializerOptions Json)
+internal sealed record StoredMember(Type Type, Contracts Contracts)
 {
+    /// <summary>Null for the document, or the element, that a filter tests.</summary>
+    public StoredMember? Parent { get; private init; }
+
+    public string Name { get; private init; } = "";
+
+    /// <summary>The field that it loads from if its own is missing.</summary>
+    public string? OtherName => Property is null ? null : Contracts.OtherNameOf(Parent!.Contract, Property);
+
+    public string Path => Parent is null ? "" : Below(Parent.Path, Name);
+
+    /// <summary>The path from the document. An element that a filter tests has that of its list.</summary>
+    public string FullPath => Parent is null ? List?.FullPath ?? "" : Below(Parent.FullPath, Name);
+
+    /// <summary>The places on its path, ending with itself.</summary>
+    public StoredMember[] Steps => Parent is null ? [] : [.. Parent.Steps, this];
+
+    /// <summary>Set for the document itself.</summary>
+    public ClassMap? Class { get; init; }
+
+    /// <summary>Set for the id member of the document itself.</summary>
+    public IdMember? Id => Parent?.Class?.Id is { } id && id.Name == Name ? id : null;
+
+    /// <summary>Null for an element.</summary>
+    public JsonPropertyInfo? Property { get; private init; }
+
     public Type ValueType => Nullable.GetUnderlyingType(Type) ?? Type;
 
+    public JsonTypeInfo Contract => Json.GetTypeInfo(ValueType);
+
     /// <summary>None for a single value, and for whatever a converter writes.</summary>
-    public JsonTypeInfoKind Kind => Converter is null ? Contract.Kind : JsonTypeInfoKind.None;
+    public JsonTypeInfoKind Kind => Property?.CustomConverter is null ? Contract.Kind : JsonTypeInfoKind.None;
 
     /// <summary>An application's converter may keep equality, but nothing is known of its order or its text.</summary>
-    public bool HasOwnConverter => Converter is not null || new[] { Type, ValueType }
+    public bool HasOwnConverter => Property?.CustomConverter is not null || new[] { Type, ValueType }
         .Select(type => Json.GetTypeInfo(type).Converter.GetType().Assembly)
         .Any(owner => owner != typeof(JsonConverter).Assembly && owner != typeof(Bucket).Assembly);
 
-    /// <summary>A missing field then stands for zero or false.</summary>
-    public bool OmitsDefault { get; private init; }
-
-    /// <summary>Set for the id member of the document itself.</summary>
-    public IdMember? Id { get; init; }
-
-    /// <summary>The path from the document. An element that a filter tests has that of its list.</summary>
-    public string FullPath { get; private init; } = "";
-
     /// <summary>Whether all its values are written as BSON types that compare with each other.</summary>
-    public bool HasOneType => Id is null && (ValueType.IsEnum
+    public bool HasOneType => Id is null && !MayBeObjectId && (ValueType.IsEnum
         || (!HasOwnConverter && (ValueType.IsValueType ? ValueType != typeof(JsonElement) : Type == typeof(string))));
 
-    private JsonConverter? Converter { get; init; }
+    /// <summary>A string that MongoDB's driver stores as an ObjectId.</summary>
+    public bool MayBeObjectId => (Property ?? List?.Property) is { } member
+        && MemberRules.AttributeOf<BsonRepresentationAttribute>(member)?.Representation == BsonType.ObjectId;
+
+    /// <summary>Whether it may load as something other than null although its field is missing.</summary>
+    public bool HasFallback => Steps.Any(step => step.OtherName is not null || !step.Default().IsBsonNull);
+
+    public bool IgnoresCase => Property is not null && Json.PropertyNameCaseInsensitive;
+
+    /// <summary>It is stored, but never loaded.</summary>
+    public bool IsComputed => Property is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo property }
+        && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is null;
+
+    /// <summary>Its zero or false is not stored.</summary>
+    public bool OmitsDefault => Property is not null && Type == ValueType && Type.IsValueType && JsonIgnoreCondition.WhenWritingDefault
+        == (MemberRules.AttributeOf<JsonIgnoreAttribute>(Property)?.Condition ?? Json.DefaultIgnoreCondition);
+
+    public bool IsAlwaysStored => Property is { ShouldSerialize: null } && Json.DefaultIgnoreCondition switch
+    {
+        JsonIgnoreCondition.Never => true,
+        JsonIgnoreCondition.WhenWritingNull => Type == ValueType && Type.IsValueType,
+        _ => false,
+    };
+
+    /// <summary>Those that are stored in fields of their own.</summary>
+    public IEnumerable<StoredMember> Members => Kind != JsonTypeInfoKind.Object ? [] :
+        from member in Contract.Properties
+        where !member.IsExtensionData && !Contracts.IsIgnored(member) && !IsLeftOut(member)
+        select new StoredMember(member.PropertyType, Contracts)
+        {
+            Parent = this, Name = member.Name, Property = member, Numbers = member.NumberHandling ?? Contract.NumberHandling,
+        };
+
+    private StoredMember? List { get; init; }
 
     private JsonNumberHandling? Numbers { get; init; }
 
-    private JsonTypeInfo Contract => Json.GetTypeInfo(ValueType);
+    private JsonSerializerOptions Json => Contracts.Writing;
 
-    /// <summary>Null if that member is not stored in a field of its own.</summary>
-    public StoredMember? Member(string name)
-    {
-        var member = Kind == JsonTypeInfoKind.Object ? Contract.Properties.FirstOrDefault(own => MemberRules.NameOf(own) == name) : null;
-        if (member is not { Get: not null, IsExtensionData: false } || MemberRules.AttributeOf<BsonIgnoreAttribute>(member) is not null)
-            return null;
-        var ignored = MemberRules.AttributeOf<JsonIgnoreAttribute>(member)?.Condition;
-        if (ignored == JsonIgnoreCondition.WhenWriting || (ignored is null && member.Set is null && MemberRules.IsLeftOut(member, Json)))
-            return null;
-        return new(Below(Path, member.Name), member.PropertyType, Json)
-        {
-            FullPath = Below(FullPath, member.Name),
-            Converter = member.CustomConverter,
-            Numbers = member.NumberHandling ?? Contract.NumberHandling,
-            OmitsDefault = (ignored ?? Json.DefaultIgnoreCondition) == JsonIgnoreCondition.WhenWritingDefault
-                && member.PropertyType.IsValueType && Nullable.GetUnderlyingType(member.PropertyType) is null,
-        };
-    }
+    public StoredMember? Member(string name) => Members.FirstOrDefault(member => MemberRules.NameOf(member.Property!) == name);
 
     /// <summary>An element of a list, or a value of a dictionary with string keys. Otherwise null.</summary>
     public StoredMember? Item(object? key) => (Kind, key) switch
     {
-        (JsonTypeInfoKind.Enumerable, int position and >= 0) => ElementAt($"{position}"),
-        (JsonTypeInfoKind.Dictionary, string name) => ElementAt(Json.DictionaryKeyPolicy?.ConvertName(name) ?? name),
+        (JsonTypeInfoKind.Enumerable, int position and >= 0) => Element() with { Parent = this, Name = $"{position}" },
+        (JsonTypeInfoKind.Dictionary, string name) =>
+            Element() with { Parent = this, Name = Json.DictionaryKeyPolicy?.ConvertName(name) ?? name },
         _ => null,
     };
 
-    public StoredMember Element() => new("", Contract.ElementType!, Json) { Numbers = Numbers, FullPath = FullPath };
+    public StoredMember Element() => new(Contract.ElementType!, Contracts) { Numbers = Numbers, List = this };
 
     /// <summary>What the documents have in this place for those values.</summary>
-    public BsonArray Store(IEnumerable<object?> values)
+    /// <param name="isWritten">Fail unless each value would come back.</param>
+    public BsonArray Store(IEnumerable<object?> values, bool isWritten = false)
     {
-        var holder = JsonTypeInfo.CreateJsonTypeInfo<Holder>(Json);
-        var field = holder.CreateJsonPropertyInfo(Type, "v");
-        (field.Get, field.CustomConverter, field.ShouldSerialize) = (own => ((Holder)own).Value, Converter, (_, _) => true);
-        holder.NumberHandling = Numbers;
-        holder.Properties.Add(field);
-        return [.. values.Select(value => value is null && Type == ValueType && Type.IsValueType
-            ? BsonNull.Value
-            : JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(new Holder { Value = value }, holder), exact: true)["v"])];
+        var holder = Contracts.HolderOf(Type, Property?.CustomConverter, Numbers);
+        return [.. values.Select(value =>
+        {
+            if (isWritten) CheckComesBack(value);
+            return value is null && Type == ValueType && Type.IsValueType
+                ? BsonNull.Value
+                : Contracts.Serialize(new StrongBox<object?>(value), holder)["v"];
+        })];
+    }
+
+    /// <summary>The stored form of the value with which it loads if its field is missing.</summary>
+    public BsonValue Default() => Property is null || IsComputed || (Id is not null && !OmitsDefault)
+        ? BsonNull.Value
+        : InitialValue(Contracts.MapOf(Parent!.ValueType).Blank) ?? TryStore(Declared) ?? BsonNull.Value;
+
+    /// <summary>Null if there is no blank object. A generated context sets every init-only member, also one that has no field.</summary>
+    public BsonValue? InitialValue(Lazy<object?> blank) => TryStore(() =>
+        Property!.AssociatedParameter?.IsMemberInitializer != true && blank.Value is { } owner ? Property.Get!(owner) : Declared());
+
+    /// <summary>The object that an empty document loads as. For an abstract type, a subclass stands in.</summary>
+    public static Lazy<object?> Blank(JsonTypeInfo type) => new(() => Create(type));
+
+    private object? Declared() => Property!.AssociatedParameter?.DefaultValue ?? (Type.IsValueType ? Activator.CreateInstance(Type) : null);
+
+    private static object? Create(JsonTypeInfo type) => type switch
+    {
+        { CreateObject: { } create } => create(),
+        { Type.IsAbstract: true, PolymorphismOptions.DerivedTypes: var kinds } =>
+            Create(type.Options.GetTypeInfo(kinds.First(kind => !kind.DerivedType.IsAbstract).DerivedType)),
+        { ConstructorAttributeProvider: ConstructorInfo constructor } =>
+            constructor.Invoke([.. constructor.GetParameters().Select(own => own.HasDefaultValue ? Type.Missing : null)]),
+        _ => null,
+    };
+
+    private BsonValue? TryStore(Func<object?> make)
+    {
+        try
+        {
+            return make() is { } value ? Store([value])[0] : BsonNull.Value;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null; // The application's constructor, getter or converter refuses a blank object, in whichever way it likes.
+        }
     }
 
     private static string Below(string path, string name) => name is "" or ['$', ..] || name.Contains('.')
         ? throw BucketException.Invalid($"a filter cannot name the field '{name}': it is empty, has a dot or begins with $")
         : path == "" ? name : $"{path}.{name}";
 
-    private StoredMember ElementAt(string name) => Element() with { Path = Below(Path, name), FullPath = Below(FullPath, name) };
-
-    private sealed class Holder
+    private void CheckComesBack(object? value)
     {
-        public object? Value { get; init; }
+        if (value is null) return;
+        if (Kind == JsonTypeInfoKind.Object) Contracts.Write(value, Contract);
+        else if (Kind != JsonTypeInfoKind.None && ((value as IDictionary)?.Values ?? value as IEnumerable) is { } items)
+            foreach (object? item in items) Element().CheckComesBack(Contract.ElementType!.IsInstanceOfType(item) ? item : null);
     }
+
+    private bool IsLeftOut(JsonPropertyInfo member) => MemberRules.AttributeOf<JsonIgnoreAttribute>(member)?.Condition is { } ignored
+        ? ignored == JsonIgnoreCondition.WhenWriting
+        : member.Set is null && MemberRules.IsLeftOut(member, Json);
 }

@@ -1,39 +1,39 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
-/// <summary>Maps the application's types to documents through System.Text.Json.</summary>
-internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native)
+/// <summary>Reads the first match. In a transaction, the task is always complete.</summary>
+internal delegate Task<BsonDocument?> FindFirst(BucketQuery query);
+
+/// <summary>Turns the four forms of a document into each other for one open bucket, and remembers which objects it has loaded.</summary>
+/// <param name="mapping">May read the file, so it is asked only when an object needs it.</param>
+internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mapping> mapping)
 {
-    private readonly MemberRules _rules = new(options ?? JsonSerializerOptions.Web, native);
-    private readonly ConcurrentDictionary<Type, IdMember?> _ids = [];
+    /// <summary>The documents of the loaded objects that hold untyped JSON, in all buckets, for the types of their values.</summary>
+    private static readonly ConditionalWeakTable<object, byte[]> Loaded = [];
 
-    /// <summary>Objects whose id member was given by an insert, or is not their document's _id.</summary>
-    private readonly ConditionalWeakTable<object, Origin> _origins = [];
+    private readonly ConditionalWeakTable<object, Source> _sources = [];
 
-    /// <summary>A generated _id precedes the type discriminator.</summary>
-    private JsonSerializerOptions Reading => field ??= With(ValueConverters.ForReading(native), new(options ?? JsonSerializerOptions.Web)
-    {
-        AllowOutOfOrderMetadataProperties = true,
-        IncludeFields = true,
-        NumberHandling = (options ?? JsonSerializerOptions.Web).NumberHandling | JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        TypeInfoResolver = (options?.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(_rules.Apply),
-    });
+    private readonly Lazy<Contracts> _contracts =
+        new(() => new(options ?? JsonSerializerOptions.Web, mapping()), LazyThreadSafetyMode.PublicationOnly);
 
-    /// <summary>Fails if two fields that differ in case meet in one member.</summary>
-    private JsonSerializerOptions Strict => field ??= With([], new(Reading) { AllowDuplicateProperties = false });
+    public Mapping Mapping => Contracts.Mapping;
 
-    private JsonSerializerOptions Writing => field ??= With(ValueConverters.ForWriting(native, Reading.NumberHandling), new(Reading));
+    public Contracts Contracts => _contracts.Value;
+
+    public ObjectIds Ids { get; } = new();
 
     public static bool IsMapped([NotNullWhen(true)] object? value) => value is not (null or BsonValue or string or byte[]);
+
+    /// <summary>Gives the untyped values of a loaded object their stored types back.</summary>
+    public static void RestoreTypes(object value, BsonDocument document)
+    {
+        if (Loaded.TryGetValue(value, out byte[]? bson)) StoredTypes.Restore(document, RawBson.Decode(bson));
+    }
 
     public BsonDocument ToDocument<T>(T value)
     {
@@ -46,177 +46,99 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, bool native
             return RawBson.Decode(bytes);
         }
 
-        MemberRules.NeedsTrial = false;
-        var document = Serialize(value, typeof(T));
-        if (MemberRules.NeedsTrial) CheckComesBack(document, typeof(T), value);
-        if (document.TryGetValue(RawBson.IdName, out var id) && (id.IsBsonNull || id == BsonObjectId.Empty))
-            document.Remove(RawBson.IdName);
-        return document;
+        if (value is ITypedUpdate) throw BucketException.Invalid("expected a whole document, not an update");
+        return Contracts.MapOf(value.GetType()).Write(value, typeof(T));
     }
-
-    public BsonDocument FilterOf(LambdaExpression filter) => TranslatorOf(filter).TranslateChecked(filter.Body);
-
-    public string FieldOf(LambdaExpression member) => FieldPath.Parse(TranslatorOf(member).Locate(member.Body).Path).Text;
 
     public byte[] Encode<T>(T value) => value as byte[] ?? RawBson.Encode(ToDocument(value));
-
-    /// <summary>Inserts an object under its own id, or gives it a new one.</summary>
-    public BsonValue Insert<T>(DocumentWriter writer, [DisallowNull] T value) =>
-        Insert(value, id => IsTaken(writer, id), document => writer.Insert(RawBson.Encode(document)));
-
-    /// <summary>The document for an insert that runs later. The object gets its id now, and an id that is taken will be refused.</summary>
-    public BsonDocument ForInsert<T>(T value)
-    {
-        if (!IsMapped(value)) return ToDocument(value);
-        BsonDocument? result = null;
-        Insert(value, isTaken: _ => false, document => result = document);
-        return result!;
-    }
-
-    private BsonValue Insert<T>([DisallowNull] T value, Func<BsonValue, bool> isTaken, Func<BsonDocument, BsonValue> insert)
-    {
-        var document = ToDocument(value);
-        if (IdOf(value.GetType()) is not { } member || (member.Name != RawBson.IdName && document.Contains(RawBson.IdName)))
-            return insert(document);
-        var own = document.GetValue(member.Name, BsonNull.Value);
-        bool isReused = _origins.TryGetValue(value, out var origin) && origin.IsGiven && origin.Own == own && isTaken(own);
-        if (isReused) document.Remove(RawBson.IdName);
-        if (document.Contains(RawBson.IdName)) return insert(document);
-        bool isUnset = isReused || IdMember.IsUnset(own);
-        var id = isUnset || (!member.IsUnique && isTaken(own)) ? ObjectId.GenerateNewId() : own;
-        var given = isUnset ? member.FormOf(id.AsObjectId) : null;
-        if (given is not null && member.Name != RawBson.IdName) document[member.Name] = given;
-        document.InsertAt(0, new BsonElement(RawBson.IdName, id));
-        insert(document);
-        if (given is not null) member.Assign(value, given);
-        if (id != own) _origins.AddOrUpdate(value, new Origin(given ?? own, id, IsGiven: given is not null));
-        return id;
-    }
-
-    /// <summary>The _id of the document that is meant when an object is saved under an id. Null unless it is mapped.</summary>
-    public BsonValue? StoredIdOf(object? value, BsonValue id) =>
-        !IsMapped(value) ? null : _origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
 
     public T Decode<T>(byte[] bson)
     {
         if (typeof(T) == typeof(byte[])) return (T)(object)bson;
         if (typeof(T) == typeof(BsonDocument)) return (T)(object)RawBson.Decode(bson);
         if (typeof(T) == typeof(string)) return (T)(object)JsonText.Of(RawValue.Document(bson));
-        if (IdOf(typeof(T)) is not { Name: not RawBson.IdName } member || !RawBson.IdOf(bson).Exists) return (T)Read(bson, typeof(T))!;
-        var id = RawBson.Decode(RawBson.IdOf(bson));
-        var own = RawValue.Document(bson).Field(Encoding.UTF8.GetBytes(member.Name)) is { Exists: true } raw ? RawBson.Decode(raw) : null;
-        if (IdMember.IsUnset(own) && member.Takes(id) && RawBson.Decode(bson) is var document
-            && (own is not null || !document.Names.Contains(member.Name, StringComparer.OrdinalIgnoreCase)))
-            bson = RawBson.Encode(document.Set(member.Name, own = id));
-        object value = Read(bson, typeof(T))!;
-        if (own is not null && id.IsObjectId && own.ToString() != id.ToString()) _origins.AddOrUpdate(value, new Origin(own, id));
+        object value = Contracts.MapOf(typeof(T)).Read(bson, out var ownId);
+        if (value is null) return default!;
+        if (ownId is not null) Ids.Origins.AddOrUpdate(value, new Origin(ownId, RawBson.Decode(RawBson.IdOf(bson))));
+        var map = Contracts.MapOf(value.GetType());
+        if (map.HoldsJson) Loaded.AddOrUpdate(value, bson);
+        if (map.IsModel && RawBson.IdOf(bson).Exists) Remember(value, map, bson);
         return (T)value;
     }
 
-    /// <summary>The application's own converters come first.</summary>
-    public static JsonSerializerOptions With(IEnumerable<JsonConverter> converters, JsonSerializerOptions result)
+    public Replacement ReplacementOf<T>(BsonValue id, T value, bool upsert)
     {
-        foreach (var converter in converters) result.Converters.Add(converter);
-        result.MakeReadOnly();
-        return result;
+        ArgumentNullException.ThrowIfNull(id);
+        var document = ToDocument(value);
+        if (!IsMapped(value)) return new(id, document, upsert);
+        var map = Contracts.MapOf(value.GetType());
+        var key = Ids.Origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
+        var other = BucketQuery.ById(key).OtherId;
+        var source = _sources.TryGetValue(value, out var known) && (known.Id.CompareTo(key) == 0 || known.Id == other) ? known : null;
+        if (IdOf(value, document) is { IsGenerated: true, Name: not RawBson.IdName } member)
+        {
+            var own = document.GetValue(member.Name, null);
+            IdMember.CheckSame(own, key);
+            if (source is null && upsert) IdMember.CheckUpsert(key);
+            if (source is null && IdMember.IsUnset(own) && (member.FormOf(key) ?? member.FormOf(other ?? key)) is { } form)
+                document[member.Name] = form;
+        }
+
+        source?.Unknown?.Restore(value, document);
+        if (source is { IsMarked: true } && map.Marker is { Own: { } kind } marker && !document.Contains(marker.Name))
+            document.InsertAt(0, new BsonElement(marker.Name, kind));
+        return new(id, document, upsert, key, source is not null && Mapping.IsStrict && map.IsClosed ? map.KnownNames : null);
     }
 
-    private static bool IsTaken(DocumentWriter writer, BsonValue id)
+    /// <summary>The member that gives the document its _id.</summary>
+    public IdMember? IdOf(object value, BsonDocument document) => Contracts.MapOf(value.GetType()).Id is { IsKey: true } member
+        && (member.Name == RawBson.IdName || !document.Contains(RawBson.IdName)) ? member : null;
+
+    public BucketQuery QueryOf(LambdaExpression filter) => TypedFilter.Of(MapOf(filter), filter);
+
+    public string FieldOf(LambdaExpression members) => string.Join(',', new Places(members, MapOf(members).Root).PathsOf(members.Body));
+
+    public BsonDocument UpdateOf<T>(BucketQuery? query, T update, bool upsert = false)
     {
-        using var holder = writer.Query(new CompiledQuery(BucketQuery.ById(id)));
-        return holder.MoveNext();
+        var (typed, map) = (update as ITypedUpdate, query?.Class);
+        var change = typed?.Translate(Contracts) ?? ToDocument(update);
+        if ((map is null && !IsMapped(update)) || !Mapping.IsStrict || change.ElementCount == 0) return change;
+        var own = IsMapped(update) && Contracts.MapOf(typed?.Model ?? update.GetType()) is { IsModel: true } model ? model : null;
+        if (typed is null && own is not null) change = TypedUpdate.OfObject(change, own);
+        if (own is not null && own.Type.IsAssignableTo(map?.Type ?? own.Type)) map = own;
+        if (typed is null && map is not null) change = TypedUpdate.Adapt(change, update!, map);
+        return upsert && map is { IsModel: true } ? change.Set(UpsertTemplate.Operator, UpsertTemplate.Of(map)) : change;
     }
 
-    /// <summary>The paths of the values that differ.</summary>
-    private static IEnumerable<string> Differences(BsonValue written, BsonValue? read) => (written, read) switch
+    /// <summary>Narrows a query without a type to the subclass that is read.</summary>
+    public BucketQuery? OfClass<T>(BucketQuery? query)
     {
-        (BsonDocument a, BsonDocument b) =>
-            a.SelectMany(part => Differences(part.Value, b.GetValue(part.Name, null)), (part, below) => $".{part.Name}{below}"),
-        (BsonArray a, BsonArray b) when a.Count == b.Count => a.Zip(b, Differences).SelectMany(paths => paths),
-        _ => written.Equals(read) ? [] : [""],
-    };
+        if (MapOf<T>() is not { Marker: { } marker } map || !Mapping.IsStrict || query?.Class == map) return query;
+        query ??= new();
+        var filter = query is { OtherId: { } other, Filter.ElementCount: 1 }
+            ? MemberConditions.Join("$or", query.Filter, BucketQuery.ById(other).Filter)
+            : query.Filter;
+        return query with { Filter = MemberConditions.Join("$and", filter, marker.Filter(map)) };
+    }
 
-    private IdMember? IdOf(Type type) =>
-        _ids.GetOrAdd(type, static (type, json) => json.TryGetTypeInfo(type, out var info) ? IdMember.Of(info) : null, Strict);
+    private void Remember(object value, ClassMap map, byte[] bson)
+    {
+        bool isMarked = map.Marker?.Covers(bson) == true;
+        bool mayHaveUnknown = Mapping.IsStrict ? map.Parts is not [] : !Mapping.FollowsModel && map.Parts.Length + map.FieldNames.Count > 0;
+        if (!Mapping.IsStrict && !isMarked && !mayHaveUnknown) return;
+        var unknown = mayHaveUnknown ? new UnknownFields(Contracts).Collect(value, RawBson.Decode(bson)) : null;
+        _sources.AddOrUpdate(value, new Source(RawBson.Decode(RawBson.IdOf(bson)), isMarked, unknown));
+    }
 
-    private TypedFilter TranslatorOf(LambdaExpression expression)
+    private ClassMap? MapOf<T>() =>
+        typeof(T) == typeof(byte[]) || typeof(T) == typeof(BsonDocument) || typeof(T) == typeof(string) ? null : Contracts.MapOf(typeof(T));
+
+    private ClassMap MapOf(LambdaExpression expression)
     {
         ArgumentNullException.ThrowIfNull(expression);
-        var document = expression.Parameters[0];
-        return new TypedFilter(document, new StoredMember("", document.Type, Writing), IdOf(document.Type));
+        return Contracts.MapOf(expression.Parameters[0].Type);
     }
 
-    private BsonDocument Serialize(object? value, Type type) =>
-        JsonInput.AsDocument(JsonInput.Parse(JsonSerializer.SerializeToUtf8Bytes(value, type, Writing), exact: true), "a document");
-
-    private void CheckComesBack(BsonDocument written, Type declared, object value)
-    {
-        var actual = value.GetType();
-        object? copy;
-        try
-        {
-            copy = Read(RawBson.Encode(written), actual);
-        }
-        catch (Exception e) when (e is NotSupportedException or NotImplementedException or InvalidOperationException)
-        {
-            return; // The type can only be written. Each read of it fails with this error, so nothing is lost unnoticed.
-        }
-
-        var read = Serialize(copy, declared);
-        StoredTypes.Restore(read, written);
-
-        // A member that varies by itself, such as an age, shows no loss.
-        if (Differences(written, read).ToList() is { Count: > 0 } paths
-            && paths.Except(Differences(written, Serialize(value, declared))).FirstOrDefault() is { } path)
-        {
-            throw BucketException.Invalid(
-                $"{actual.Name}{path} would not come back as it is; give it a private setter, a JsonConverter or [JsonIgnore]");
-        }
-    }
-
-    private object? Read(byte[] bson, Type type)
-    {
-        var contract = Strict.GetTypeInfo(type);
-        try
-        {
-            if (_rules.OtherNames.IsEmpty) return PlainJson.Read(bson, type, Strict);
-        }
-        catch (JsonException)
-        {
-            // Unless the names were the cause, the second attempt throws it again.
-        }
-
-        var document = RawBson.Decode(bson);
-        SettleNames(document, contract);
-        return PlainJson.Read(RawBson.Encode(document), type, Reading);
-    }
-
-    /// <summary>A member gets the field of exactly its name, which filters see too. Only without one does another name count.</summary>
-    private void SettleNames(BsonValue value, JsonTypeInfo type)
-    {
-        if (Nullable.GetUnderlyingType(type.Type) is { } inner) type = Strict.GetTypeInfo(inner);
-        if (type.ElementType is { } element)
-        {
-            foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? [])
-                SettleNames(part, Strict.GetTypeInfo(element));
-        }
-
-        if (value is not BsonDocument document) return;
-        if (type.PolymorphismOptions is { } kinds && document.TryGetValue(kinds.TypeDiscriminatorPropertyName, out var kind)
-            && kinds.DerivedTypes.FirstOrDefault(other => $"{other.TypeDiscriminator}" == $"{kind}").DerivedType is { } derived)
-            type = Strict.GetTypeInfo(derived);
-        foreach (var member in type.Properties.Where(member => member.Get is not null))
-        {
-            if (!document.Contains(member.Name) && _rules.OtherNames.TryGetValue((type.Type, member.Name), out string? former)
-                && document.IndexOfName(former) is >= 0 and var at && !type.Properties.Any(other => other.Name == former))
-                document.SetElement(at, new BsonElement(member.Name, document[at]));
-            if (!document.TryGetValue(member.Name, out var own)) continue;
-            // Of several fields for one member, the serializer takes the last.
-            document.Remove(member.Name);
-            document.Add(member.Name, own);
-            if (member.CustomConverter is null) SettleNames(own, Strict.GetTypeInfo(member.PropertyType));
-        }
-    }
-
-    private sealed record Origin(BsonValue Own, BsonValue Stored, bool IsGiven = false);
+    /// <summary>The document from which an instance was loaded.</summary>
+    private sealed record Source(BsonValue Id, bool IsMarked, UnknownFields? Unknown);
 }

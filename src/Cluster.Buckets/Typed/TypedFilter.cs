@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
@@ -8,26 +7,74 @@ using static Cluster.Buckets.MemberConditions;
 
 namespace Cluster.Buckets;
 
-/// <summary>Translates a C# condition on one parameter into a filter, or refuses it. No part of it runs on loaded objects.</summary>
-internal sealed class TypedFilter(ParameterExpression parameter, StoredMember root, IdMember? id = null)
+/// <summary>
+/// Translates a C# condition on one parameter into a filter, or refuses it. A part becomes plain operators, which indexes serve, or else
+/// a <see cref="Computation"/>.
+/// </summary>
+internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, WriteChecks writes)
 {
+    private bool _restsOnDefaults;
+
+    /// <summary>An object also loads from a name in another case, or a value of another type. These refuse such a document.</summary>
     private BsonDocument Checks { get; init; } = [];
 
-    /// <summary>
-    /// An object also loads from a name in another case, or a value of another type. A filter misses those, so its negation would match.
-    /// The checks for that come last, and thus see only the matches.
-    /// </summary>
-    public BsonDocument TranslateChecked(Expression test)
+    private bool IsStrict => root.Contracts.Mapping.IsStrict;
+
+    public static BucketQuery Of(ClassMap map, LambdaExpression test)
     {
-        var filter = Translate(test);
-        return Checks.ElementCount == 0 ? filter : Join("$and", filter, Checks);
+        var writes = new WriteChecks(test, map);
+        var translator = new TypedFilter(test, map.Root, writes);
+        var filter = translator.Translate(test.Body);
+        if (translator.Checks.ElementCount > 0) filter = Join("$and", filter, translator.Checks);
+        if (translator.IsStrict && map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
+        else if (translator._restsOnDefaults) filter = Join("$and", filter, IsOfType(map.Root));
+        return new(filter) { Class = map, WriteCheck = writes.Filter };
     }
 
     private BsonDocument Translate(Expression test) => test switch
     {
         _ when IsConstant(test) => Always((bool)Evaluate(test)!),
-        UnaryExpression { NodeType: Not, Method: null } not => Negate(Translate(not.Operand)),
+        UnaryExpression { NodeType: Not, Method: null } not => TranslateNot(not.Operand),
         BinaryExpression { NodeType: AndAlso or And or OrElse or Or, Method: null } both => Combine(both, both.NodeType is AndAlso or And),
+        _ => root.Class is null ? ToOperators(test) : TranslatePart(test),
+    };
+
+    private BsonDocument TranslateNot(Expression test)
+    {
+        var filter = Negate(Translate(test));
+        return IsStrict && root.Class is not null && new Places(lambda, root).Find(test) is { } flag
+            ? filter.Add(FilterParser.OnInsert, new BsonDocument(flag.Path, flag.Store([false])[0]))
+            : filter;
+    }
+
+    private BsonDocument TranslatePart(Expression test)
+    {
+        var part = new TypedFilter(lambda, root, writes);
+        BsonDocument filter;
+        try
+        {
+            filter = part.ToOperators(test);
+        }
+        catch (BucketException e) when (e.Error == BucketError.InvalidInput)
+        {
+            _restsOnDefaults = true;
+            writes.Visit(test);
+            return new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
+        }
+
+        if (IsStrict) writes.Visit(test);
+        _restsOnDefaults |= part._restsOnDefaults;
+        if (part.Checks.ElementCount == 0) return filter;
+        if (IsStrict) return Join("$and", part.Checks, filter);
+        // At the end of the filter, they see only its matches.
+        foreach (var check in part.Checks) Checks.Set(check.Name, ChecksOf(check.Name).Merge(check.Value.AsBsonDocument));
+        return filter;
+    }
+
+    private BsonDocument ToOperators(Expression test) => test switch
+    {
+        TypeBinaryExpression { NodeType: TypeIs } kind when Locate(kind.Expression) is var member
+            && TypeMarker.In(member.Contract, kind.TypeOperand) is { } marker && kind.TypeOperand != member.Type => member.Is(marker),
         BinaryExpression { NodeType: Equal or NotEqual or LessThan or LessThanOrEqual or GreaterThan or GreaterThanOrEqual } pair =>
             Compare(pair.Left, pair.NodeType, pair.Right),
         MemberExpression { Member.Name: "HasValue", Expression: { } owner } when IsNullable(owner) => Negate(IsOneOf(owner, [null])),
@@ -35,47 +82,21 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
         _ => IsOneOf(test, [true]),
     };
 
-    public StoredMember Locate(Expression place)
+    private StoredMember Locate(Expression place)
     {
-        var member = Unwrap(place) switch
-        {
-            ParameterExpression own => own == parameter ? root : throw Refuse(own, "a condition on an element can use only that element"),
-            MemberExpression { Member.Name: "Value", Expression: { } owner } when IsNullable(owner) => Locate(owner),
-            MemberExpression { Expression: { } owner } access => Locate(owner).Member(access.Member.Name),
-            BinaryExpression { NodeType: ArrayIndex } item => Locate(item.Left).Item(ValueOf(item.Right)),
-            MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var key] } => Locate(owner).Item(ValueOf(key)),
-            _ => null,
-        } ?? throw Refuse(place, "it is not a stored field");
-        if (Unwrap(place) is MemberExpression { Expression: { } parent } && !IsNullable(parent) && root.Json.PropertyNameCaseInsensitive)
-            Check(member, NameCheck.Operator, true);
-        return member.Path == id?.Name ? member with { Id = id } : member;
+        var member = new Places(lambda, root).Locate(place);
+        foreach (var step in member.Steps.Where(step => step.IgnoresCase)) Check(step, NameCheck.Operator, true);
+        if (!IsStrict || member.Steps is not [var first, ..]) return member;
+        _restsOnDefaults |= !first.Default().IsBsonNull;
+        if (first.CheckComputed() is { } check) Checks["$or"] = check["$or"];
+        return member;
     }
 
-    private static bool IsNullable(Expression value) => Nullable.GetUnderlyingType(value.Type) is not null;
-
-    private static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == nameof(System) || type == typeof(ObjectId);
-
-    private static BucketException Refuse(Expression part, string reason) => BucketException.Invalid($"cannot translate {part}: {reason}");
-
-    private static object? ValueOf(Expression value) =>
-        IsConstant(value) ? Evaluate(value) : throw Refuse(value, "expected a value that does not depend on the document");
-
-    private static object?[] ValuesOf(Expression list)
-    {
-        if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
-        object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
-        bool isUsual = comparer is null || comparer == StringComparer.Ordinal
-            || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
-        return isUsual && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
-    }
-
-    /// <summary>The keys of a dictionary, and a wrapper of a set, do not show their comparer.</summary>
-    private static bool IgnoresCase(IEnumerable values) => values is ICollection<string?> texts and not IList
-        && texts.SelectMany(text => new[] { text?.ToUpperInvariant(), text?.ToLowerInvariant() }).Except(texts).Take(1).Any(texts.Contains);
+    private BsonDocument ChecksOf(string path) => Checks.GetValue(path, new BsonDocument()).AsBsonDocument;
 
     private void Check(StoredMember member, string name, BsonValue operand)
     {
-        if (member.FullPath is [_, ..] path) Checks[path] = Checks.GetValue(path, new BsonDocument()).AsBsonDocument.Set(name, operand);
+        if (member.FullPath is [_, ..] path) Checks[path] = ChecksOf(path).Set(name, operand);
     }
 
     private BsonArray Store(StoredMember member, Expression place, object?[] values)
@@ -103,7 +124,9 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
     private BsonDocument IsOneOf(Expression place, object?[] values)
     {
         var member = Locate(place);
-        return member.IsAnyOf(Store(member, place, values));
+        var stored = Store(member, place, values);
+        if (member.Id is not null && stored.Any(IdMember.IsUnset)) writes.AddUnsetId(member);
+        return member.IsAnyOf(stored);
     }
 
     private BsonDocument Compare(Expression place, ExpressionType relation, Expression other)
@@ -157,7 +180,7 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
         }
 
         BsonDocument Inner(LambdaExpression test, StoredMember element) =>
-            new TypedFilter(test.Parameters[0], element) { Checks = Checks }.Translate(test.Body);
+            new TypedFilter(test, element, writes) { Checks = Checks }.Translate(test.Body);
     }
 
     private BsonDocument Any(Expression place, Func<StoredMember, BsonDocument> test) =>
@@ -170,16 +193,11 @@ internal sealed class TypedFilter(ParameterExpression parameter, StoredMember ro
         string name = call.Method.Name;
         if (name == "IsNullOrEmpty") return IsOneOf(inputs[0], [null, ""]);
         if (name is not ("Equals" or "StartsWith" or "EndsWith" or "Contains")) throw Refuse(call, "that method has no filter");
-        bool ignoresCase = (inputs.Length > 2 ? ValueOf(inputs[2]) : StringComparison.Ordinal) switch
-        {
-            StringComparison.Ordinal => false,
-            StringComparison.OrdinalIgnoreCase => true,
-            _ => throw Refuse(call, "strings compare only as Ordinal or OrdinalIgnoreCase"),
-        };
+        bool ignoresCase = inputs.Length > 2 && IgnoresCase(inputs[2]);
         var (place, other) = name == "Equals" && IsConstant(inputs[0]) ? (inputs[1], inputs[0]) : (inputs[0], inputs[1]);
         if (name == "Equals" && !ignoresCase) return Compare(place, Equal, other);
         var member = Locate(place);
-        if (member.HasOwnConverter) throw Refuse(place, "a converter changes its text");
+        if (member.HasOwnConverter || (IsStrict && member.MayBeObjectId)) throw Refuse(place, "a converter changes its text");
         string text = ValueOf(other)?.ToString() ?? throw Refuse(call, "the text is null");
         if (member.HasOneType) Check(member, TypeCheck.Operator, "");
         if (!ignoresCase && name != "Contains") return member.Has(name == "StartsWith" ? "$startsWith" : "$endsWith", text);

@@ -70,7 +70,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         }
     }
 
-    private static (int Status, BucketError Code)? Classify(Exception e) => e switch
+    private (int Status, BucketError Code)? Classify(Exception e) => e switch
     {
         BadHttpRequestException bad =>
             (bad.StatusCode, bad.StatusCode == Status404NotFound ? BucketError.NotFound : BucketError.InvalidInput),
@@ -79,6 +79,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         {
             BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
             BucketError.Denied => Status403Forbidden,
+            BucketError.UnexpectedCount when BucketRequest.NeedsDocument(context) => Status412PreconditionFailed,
             BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
             BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
             _ => Status503ServiceUnavailable,

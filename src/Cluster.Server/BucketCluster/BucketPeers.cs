@@ -41,6 +41,7 @@ internal sealed class BucketPeers : IDisposable
         // With content, even empty, the client never repeats a request by itself.
         request.Content = new ReadOnlyMemoryContent(body);
         request.Headers.Add(UserHeader, UserOf(context));
+        if (BucketRequest.NeedsDocument(context)) request.Headers.Add("If-Match", "*");
         using var deposed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         try
         {

@@ -33,8 +33,9 @@ internal sealed class BucketRequest
             + string.Join(", ", [.. BucketCommands.Reads, .. BucketCommands.Writes]),
             StatusCodes.Status404NotFound);
 
-        if (context.Request.Method is not ("GET" or "HEAD") && Array.Find(Conditions, context.Request.Headers.ContainsKey) is { } header)
-            throw new BadHttpRequestException($"{header} is not supported; use an insert, or an update with a filter and \"expect\"");
+        var unsupported = IsOneDocument && NeedsDocument(context) ? Conditions.Except(["If-Match"]) : Conditions;
+        if (context.Request.Method is not ("GET" or "HEAD") && unsupported.FirstOrDefault(context.Request.Headers.ContainsKey) is { } name)
+            throw new BadHttpRequestException($"{name} is not supported; use an insert, or an update with a filter and \"expect\"");
 
         // Clients and proxies shorten NAME/documents/.. to NAME/.
         if (Command == Drop && RawTarget(context).Split('?')[0] != $"{BucketEndpoint.Path}/{Bucket}")
@@ -60,6 +61,8 @@ internal sealed class BucketRequest
 
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
+    public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
+
     /// <summary>For a read or a vacuum.</summary>
     public BucketCommand Parse(ReadOnlyMemory<byte> body) => BucketCommands.Parse(Command, ReadArguments(body));
 
@@ -68,11 +71,16 @@ internal sealed class BucketRequest
         var arguments = ReadArguments(body);
         var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
         arguments.Remove(RequestStamp.Parameter);
-        var write = new BucketWrite(BucketCommands.ParseWrite(Command, arguments), stamp, _context.RequestAborted);
+        var run = BucketCommands.ParseWrite(Command, arguments);
+        var write = new BucketWrite(NeedsDocument(_context) ? open => run(WithDocument(open)) : run, stamp, _context.RequestAborted);
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
         // A receipt needs a bucket.
         return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names.Contains("set-expiry"));
     }
+
+    private BucketTransaction WithDocument(BucketTransaction open) => open.Find<byte[]>(BucketQuery.ById(IdOf(_id)).Filter) is []
+        ? throw new BucketException(BucketError.UnexpectedCount, "If-Match needs a document, and none has that _id")
+        : open;
 
     private RequestStamp StampOf(BsonValue id, ReadOnlySpan<byte> body) => Guid.TryParse($"{id}", out var uuid) && uuid.Version == 7
         ? RequestStamp.Of(uuid, BucketPeers.UserOf(_context), $"{Command} {RawTarget(_context)}", body)

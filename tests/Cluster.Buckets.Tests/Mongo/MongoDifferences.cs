@@ -41,8 +41,7 @@ internal static class MongoDifferences
                        from array in At(document, names[..depth]).OfType<BsonArray>()
                        where array.Count > 1 && !char.IsDigit(names[depth][0])
                        select array).ToList();
-        return crossed.Exists(array => !array.All(item => item.IsBsonDocument)) ? "sort through a mixed array"
-            : crossed.Distinct(ReferenceEqualityComparer.Instance).Count() < crossed.Count ? "sort by two fields of one array" : null;
+        return crossed.Exists(array => !array.All(item => item.IsBsonDocument)) ? "sort through a mixed array" : null;
     }
 
     public static string? OfUpsert(BsonDocument filter) =>

@@ -222,7 +222,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     public void A_conditional_write_is_refused(string header)
     {
         var context = new DefaultHttpContext { Request = { Method = "PUT", Path = "/api/buckets/b/documents/1" } };
-        context.Request.Headers[header] = "*";
+        context.Request.Headers[header] = header == "If-Match" ? "\"tag\"" : "*";
         Assert.Contains(header, Assert.Throws<BadHttpRequestException>(() => new BucketRequest(context, "replace")).Message);
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Buckets;
+using Cluster.Buckets.Tests.Zoo;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
@@ -10,6 +11,32 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
 {
     private readonly string _name = $"{Guid.NewGuid()}";
 
+    [Theory]
+    [Trait("Tier", "2")]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public async Task Typed_operations_equal_LINQ_on_a_list(int seed, bool hasIndexes)
+    {
+        await using var bucket = OpenNewest();
+        await ZooRun.RunAsync(bucket, seed, 2 * ZooRun.Round, hasIndexes);
+    }
+
+    [Fact]
+    public async Task Clients_that_insert_at_once_generate_different_numbers()
+    {
+        await using IBucket first = OpenNewest(), second = OpenNewest();
+        var pets = Enumerable.Range(0, 30).Select(age => new Pet { Age = age }).ToList();
+        await Task.WhenAll(pets.Select(pet => (pet.Age % 2 == 0 ? first : second, pet.Age % 3) switch
+        {
+            (var bucket, 0) => (Task)bucket.InsertAsync(pet),
+            (var bucket, 1) => bucket.UpsertAsync(bucket.Where<Pet>(other => other.Age == pet.Age), pet),
+            (var bucket, _) => bucket.CommitAsync(batch => batch.Insert(pet)),
+        }));
+        var found = await first.FindAsync<Pet>(new BucketQuery { Sort = "age" }).ToListAsync();
+        Assert.Equal(pets.Count, found.DistinctBy(pet => pet.Id).Count());
+        Assert.Equal(pets, found.Select(pet => pet.Age % 3 == 1 ? pet with { Id = 0 } : pet));
+    }
+
     [Fact]
     public async Task A_write_whose_replies_are_lost_counts_once_and_returns_its_first_reply()
     {
@@ -18,6 +45,34 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         const string Once = """{"_id":1,"n":1}""";
         Assert.Equal(Once, await bucket.FindAndUpdateAsync<string>(BucketQuery.ById(1), Increment, returnNew: true, upsert: true));
         Assert.Equal(Once, await bucket.GetAsync<string>(1));
+    }
+
+    [Fact]
+    public async Task Saving_an_object_keeps_the_unknown_fields_as_they_are_at_that_moment()
+    {
+        await using var bucket = OpenNewest();
+        var pet = await bucket.GetAsync<Pet>(await bucket.InsertAsync("""{"_id": 1, "hits": 1, "old": 1}"""));
+        await bucket.CommitAsync(batch => batch.Update("{}", """{"$inc": {"hits": 1}, "$unset": "old"}""").Replace(1, pet));
+        Assert.Equal("""{"_id":1,"hits":2,"id":1,"name":"","age":0}""", await bucket.GetAsync<string>(1));
+    }
+
+    [Fact]
+    public async Task By_default_a_deletion_by_an_unset_id_is_refused()
+    {
+        await using var bucket = Open();
+        await bucket.InsertManyAsync([new Pet(), new(), new()]);
+        var refusal = await Assert.ThrowsAsync<BucketException>(() => bucket.DeleteAsync(bucket.Where<Pet>(pet => pet.Id == 0)));
+        Assert.Contains("Version3", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_put_that_needs_a_document_replaces_one_and_creates_none()
+    {
+        await using var bucket = Open();
+        await bucket.InsertAsync("""{"_id": 1}""");
+        Assert.Equal(HttpStatusCode.OK, await SendAsync(HttpMethod.Put, "/documents/1", """{"n": 1}""", ifMatch: "*"));
+        Assert.Equal(HttpStatusCode.PreconditionFailed, await SendAsync(HttpMethod.Put, "/documents/2", "{}", ifMatch: "*"));
+        Assert.Equal("""{"_id":1,"n":1}""", await bucket.FindAsync<string>().SingleAsync());
     }
 
     [Fact]
@@ -84,7 +139,20 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
 
     protected override IBucket Open() => Open(new() { User = "app", Password = "pä:ss", RetryFor = Poll.Patience });
 
+    private IBucket OpenNewest() =>
+        Open(new() { User = "app", Password = "pä:ss", RetryFor = Poll.Patience, Mapping = BucketMapping.Version3 });
+
     private IBucket Open(BucketClientOptions options) => BucketClient.Connect($"127.0.0.1:{server.Port}", _name, options);
+
+    private async Task<HttpStatusCode> SendAsync(HttpMethod method, string path, string body = "", string? ifMatch = null)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{server.Port}/api/buckets/{_name}{path}");
+        (request.Content, request.Headers.Authorization) = (new StringContent(body), new("Basic", Convert.ToBase64String("app:pä:ss"u8)));
+        if (ifMatch is not null) request.Headers.Add("If-Match", ifMatch);
+        using var reply = await http.SendAsync(request);
+        return reply.StatusCode;
+    }
 
     public sealed class Server : IAsyncLifetime
     {

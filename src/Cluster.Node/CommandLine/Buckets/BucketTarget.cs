@@ -51,6 +51,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
         var command = BucketCommands.Parse(name, arguments);
         if (!BucketCommands.MayCreate(name, arguments) && !File.Exists(location))
             throw new SettingsException($"there is no file {location}; for a bucket of a cluster, use cluster://HOST:HTTP-PORT/NAME");
+        if (location == Bucket.InMemory) throw new SettingsException("a bucket in memory would end with this command; name a file");
         _bucket ??= Bucket.Open(location, new BucketOptions { ReadOnly = BucketCommands.Reads.Contains(name) });
         using var results = command(_bucket, cancellation).GetEnumerator();
         for (var lines = new ArrayBufferWriter<byte>(); Bucket.ReadSome(results) is { Count: > 0 } some; lines.ResetWrittenCount())

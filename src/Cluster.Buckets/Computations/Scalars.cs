@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Numerics;
+using System.Text.Json;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>The .NET values of a <see cref="Computation"/>, and their stored forms.</summary>
+internal static class Scalars
+{
+    /// <summary>One value of each type, by the type's name.</summary>
+    public static readonly Dictionary<string, object> Samples = new object[]
+    {
+        1, 1L, 1u, 1ul, 1f, 1d, 1m, "a", 'a', true, DateTime.UnixEpoch, TimeSpan.Zero, Guid.Empty, ObjectId.Empty,
+    }.ToDictionary(sample => sample.GetType().Name);
+
+    /// <summary>Reads a stored value as a member of that type reads it.</summary>
+    public static object? Load(string type, object? stored)
+    {
+        try
+        {
+            return (type, stored) switch
+            {
+                (_, null or BsonNull) => null,
+                ("List", BsonArray items) => items.ToArray<object?>(),
+                ("List", BsonDocument entries) => entries.Values.ToArray<object?>(),
+                (nameof(Object), _) => true,
+                (nameof(String), BsonString text) => text.Value,
+                (nameof(Int32), BsonInt32 number) => number.Value,
+                (nameof(Boolean), BsonBoolean flag) => flag.Value,
+                (nameof(DateTime), BsonInt64 ticks) => new DateTime(ticks.Value),
+                (nameof(TimeSpan), BsonValue ticks and (BsonInt32 or BsonInt64)) => new TimeSpan(ticks.ToInt64()),
+                (nameof(ObjectId), BsonValue id) => ObjectId.Parse($"{id}"),
+                (_, BsonValue value and not (BsonDocument or BsonArray)) when Samples.TryGetValue(type, out object? sample) =>
+                    JsonSerializer.Deserialize(JsonText.OfValue(value, JsonForm.Plain), sample.GetType(), JsonSerializerOptions.Web) switch
+                    {
+                        DateTime { Kind: DateTimeKind.Local } => throw new FormatException(), // It would depend on this machine's zone.
+                        var loaded => loaded,
+                    },
+                _ => throw new FormatException(),
+            };
+        }
+        catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
+        {
+            throw BucketException.Invalid($"the expression reads a {type}, but a document has a {(stored as BsonValue)?.BsonType} there");
+        }
+    }
+
+    public static BsonValue Store(object? value) => value switch
+    {
+        null => BsonNull.Value,
+        float number => double.Parse(number.ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture),
+        ulong number => (decimal)number,
+        char or Guid => $"{value}",
+        DateTime time => new BsonDateTime(DateTime.SpecifyKind(time, DateTimeKind.Utc)),
+        TimeSpan span => span.Ticks,
+        object?[] => throw BucketException.Invalid($"the result of {Computation.Operator} must not be a list"),
+        _ => BsonValue.Create(value),
+    };
+
+    /// <summary>The number of an enum that may be stored as names.</summary>
+    public static object? NumberOf(object? stored, BsonDocument names) => stored is not BsonString text ? stored
+        : new BsonInt64(text.Value.Split(',', StringSplitOptions.TrimEntries).Aggregate(0L, (flags, name) => flags
+            | ((names.GetValue(name, null) as BsonInt64)?.Value ?? throw BucketException.Invalid($"the enum has no value {name}"))));
+
+    /// <summary>A cast between numbers.</summary>
+    public static object? Convert(string type, object? value) => value switch
+    {
+        null => null,
+        char number => Convert(type, number),
+        int number => Convert(type, number),
+        uint number => Convert(type, number),
+        long number => Convert(type, number),
+        ulong number => Convert(type, number),
+        float number => Convert(type, number),
+        double number => Convert(type, number),
+        decimal number => Convert(type, number),
+        _ => throw BucketException.Invalid($"a {value.GetType().Name} does not convert to {type}"),
+    };
+
+    private static object Convert<T>(string type, T number)
+        where T : INumberBase<T> => type switch
+        {
+            nameof(Int32) => (object)int.CreateTruncating(number),
+            nameof(UInt32) => uint.CreateTruncating(number),
+            nameof(Int64) => long.CreateTruncating(number),
+            nameof(UInt64) => ulong.CreateTruncating(number),
+            nameof(Single) => float.CreateTruncating(number),
+            nameof(Double) => double.CreateTruncating(number),
+            nameof(Decimal) => decimal.CreateTruncating(number),
+            _ => throw BucketException.Invalid($"a number does not convert to {type}"),
+        };
+}

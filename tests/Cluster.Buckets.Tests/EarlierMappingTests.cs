@@ -68,6 +68,23 @@ public class EarlierMappingTests : BucketTest
         Assert.Equal(2, new Counted().Number);
     }
 
+    [Fact]
+    public void A_stored_public_field_in_a_file_of_0_2_0_needs_a_chosen_mapping()
+    {
+        using (var old = Open(options: Manual with { Mapping = BucketMapping.Version1 })) old.Insert("""{"_id": 1, "balance": 7}""");
+        using (var unchosen = Open())
+        {
+            Assert.Contains("public field balance", Assert.Throws<BucketException>(() => unchosen.Get<Purse>(1)).Message);
+        }
+
+        Assert.Equal(7, Open(options: Manual with { Mapping = BucketMapping.Version2 }).Get<Purse>(1)!.Balance);
+    }
+
+    private sealed class Purse
+    {
+        public int Balance = 1;
+    }
+
     private sealed class Counted
     {
         private static int s_count;

@@ -16,13 +16,17 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     /// <summary>All that would change a working call of an earlier release: generated numbers, defaults, markers and checks.</summary>
     public bool IsStrict => Version >= BucketMapping.Version3;
 
+    /// <summary>The file is from release 0.2.0, but nothing says that the program is: 0.3.0 leaves no mark in such a file.</summary>
+    public bool IsInDoubt { get; private init; }
+
     public static Mapping Of(Pager pager, BucketMapping? chosen, bool isNative)
     {
         using var pages = pager.OpenSnapshot();
         byte mark = Catalog.Read(pages).Mapping;
         var version = chosen ?? (mark == 0 ? Infer(pages) : (BucketMapping)(mark & ~NativeFlag));
         if (!Enum.IsDefined(version)) throw BucketException.Corrupt($"{pager.Path} has the mapping {version}, which this build lacks");
-        return new Mapping(version, isNative || (mark & NativeFlag) != 0);
+        bool isInDoubt = chosen is null && version == BucketMapping.Version1;
+        return new Mapping(version, isNative || (mark & NativeFlag) != 0) { IsInDoubt = isInDoubt };
 
         BucketMapping Infer(PageSnapshot file) =>
             file.PageCount == 0 || isNative || Catalog.Read(file).Indexes.Any(index => index.Version != KeyVersion.First)

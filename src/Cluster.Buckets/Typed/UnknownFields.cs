@@ -33,8 +33,14 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
         {
             // The write itself keeps the fields at the top, and nothing shows whether a struct is still the loaded one.
             if (contracts.Mapping.IsStrict && !isConversion && (owner == loaded || path != "")) return;
-            if (document.Names.Any(name => IsKept(map, name)))
-                (_sources.GetValueOrDefault(owner) ?? (_sources[owner] = []))[path] = document;
+            if (document.Names.FirstOrDefault(name => IsKept(map, name)) is not { } unknown) return;
+            if (contracts.Mapping.IsInDoubt)
+            {
+                throw BucketException.Invalid($"the file is from release 0.2.0, but has {map.Type.Name}'s public field {unknown}. "
+                    + "Set BucketOptions.Mapping to Version2 to load and store public fields, or to Version1 to leave them out");
+            }
+
+            (_sources.GetValueOrDefault(owner) ?? (_sources[owner] = []))[path] = document;
         });
         return this;
     }

@@ -67,7 +67,7 @@ public class ZooTests : BucketTest
     [Fact]
     public void A_field_that_a_later_release_stored_in_an_old_file_stays_in_that_document_alone()
     {
-        var bucket = Golden("0.2.0");
+        var bucket = OpenGolden("zoo-0.2.0", Manual with { Mapping = BucketMapping.Version1 });
         var id = bucket.Insert("""{"name": "a", "typed": "data"}""");
         bucket.Replace(id, bucket.Get<Login>(id));
         bucket.Insert(new Login { Typed = "secret" });

@@ -348,7 +348,7 @@ public sealed class ShardLog
     public LogPin? Pin(Lsn after, long bytesMax) => _pins.TryAdd(after, bytesMax);
 
     /// <summary>Like <see cref="Pin"/>, starting at the oldest retained record. Any thread.</summary>
-    internal LogPin PinAll(long bytesMax) => _pins.AddOldest(bytesMax);
+    internal LogPin PinAll(long bytesMax, Lsn countsAfter) => _pins.AddOldest(bytesMax, countsAfter);
 
     /// <summary>Acquires the segments with records up to this LSN, oldest first. The caller must have pinned them. Any thread.</summary>
     internal List<Segment> AcquireThrough(Lsn last)

@@ -40,7 +40,7 @@ public sealed class SnapshotStart : IDisposable
         _configurations = state.Configurations.Tail();
         _topologies = state.Topologies.Tail();
         _clocks = state.Clocks.Tail();
-        _pin = source.PinAll(options.PinBytesMax); // S14: before the files
+        _pin = source.PinAll(options.PinBytesMax, countsAfter: Lsn.Min(state.CommitLsn, source.FlushedLsn)); // S14: before the files
         _merged = AcquireMerged(state);
         _horizon = Lsn.Min(state.CommitLsn, source.FlushedLsn); // S12; after the manifest, which a merge may have renewed since
         _segments = source.AcquireThrough(_horizon);

@@ -102,6 +102,16 @@ public sealed class LogPinTests
         Assert.Equal(twin.State(), replica.State());
     }
 
+    [Fact]
+    public void The_log_before_a_snapshot_does_not_count_for_the_limit_of_its_pin()
+    {
+        using var source = ReplicaBench.Filled(1, 300);
+        using var start = source.Store.BeginSnapshot(new SnapshotOptions { PinBytesMax = 1000 });
+        Assert.Null(source.Bench.Wait(done => source.Store.Log.ReleaseBelow(source.Store.CommitLsn, done)));
+        using var lease = start.Complete()!;
+        Assert.False(lease.Pin.IsRevoked);
+    }
+
     private static void Release(LogBench bench)
     {
         bench.Log.SetCommitLsn(bench.Log.LastLsn);

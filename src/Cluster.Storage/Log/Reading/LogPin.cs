@@ -24,6 +24,9 @@ public sealed class LogPin : IDisposable
     /// <summary>The limit on bytes retained only for this pin. Exceeding it revokes the pin.</summary>
     public long BytesMax { get; }
 
+    /// <summary>The records up to here do not count for that limit.</summary>
+    internal Lsn CountsAfter { get; init; }
+
     /// <summary>The file bytes that the last release would have freed without pins as old as this one.</summary>
     public long BytesHeld => Volatile.Read(ref _bytesHeld);
 

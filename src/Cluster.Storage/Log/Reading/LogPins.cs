@@ -24,11 +24,11 @@ internal sealed class LogPins(Lsn releasedThrough)
     }
 
     /// <summary>Pins all records that have not been released.</summary>
-    public LogPin AddOldest(long bytesMax)
+    public LogPin AddOldest(long bytesMax, Lsn countsAfter)
     {
         lock (_gate)
         {
-            var pin = new LogPin(this, _released, bytesMax);
+            var pin = new LogPin(this, _released, bytesMax) { CountsAfter = countsAfter };
             _pins.Add(pin);
             return pin;
         }
@@ -55,7 +55,7 @@ internal sealed class LogPins(Lsn releasedThrough)
                     continue;
                 }
 
-                pin.NoteHeld(BytesFor(pin.After, segments, floor));
+                pin.NoteHeld(BytesFor(Lsn.Max(pin.After, pin.CountsAfter), segments, floor));
                 if (pin.BytesHeld <= pin.BytesMax)
                 {
                     held = true;

@@ -28,4 +28,7 @@ public static class FeatureLevels
     /// <summary>Nodes ask each other over their links, also for the repair of damaged files. Shards may hold journals.</summary>
     /// <remarks>It also brings the databases other than 0, and the shared WAL.</remarks>
     public const int PeerRequests = 7;
+
+    /// <summary>What holds for the whole cluster is committed once, such as its functions and its identity.</summary>
+    public const int ClusterState = 8;
 }

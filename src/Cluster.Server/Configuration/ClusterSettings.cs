@@ -154,6 +154,8 @@ public sealed record ClusterSettings
 
     public bool HttpRequireCredentials { get; init; }
 
+    internal bool HttpAnonymousWrites { get; init; }
+
     public bool HttpRequireTls { get; init; }
 
     /// <summary>The cluster keeps the changes of ACL and CONFIG SET.</summary>

@@ -165,6 +165,7 @@ public static class SettingsLoader
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),
             HttpAllowedHosts = reader.TextList("cluster.http.allowed-hosts", "a list of host names"),
             HttpRequireCredentials = reader.Switch("cluster.http.require-credentials"),
+            HttpAnonymousWrites = reader.Switch("cluster.http.anonymous-writes"),
             HttpRequireTls = reader.Switch("cluster.http.require-tls"),
             SharedConfig = reader.Switch("cluster.shared-config"),
             Remoting = new Endpoint(reader.Text("akka.remote.dot-netty.tcp.hostname"), reader.Port("akka.remote.dot-netty.tcp.port")),

@@ -44,10 +44,16 @@ internal static class ExportVerb
         string part = path + ".part";
         if (new FileInfo(part).LinkTarget is not null || !FileStatus.Of(part).IsOrdinaryOrMissing)
             throw new NodeRefusedException($"{part} is in the way, and is no ordinary file");
-        using var file = new FileStream(part, FileMode.Create, FileAccess.ReadWrite, FileShare.None, 1 << 20);
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.Create, Access = FileAccess.ReadWrite, Share = FileShare.None, BufferSize = 1 << 20,
+        };
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerOnly;
+        using var file = new FileStream(part, options);
         try
         {
-            if (File.Exists(path) && !OperatingSystem.IsWindows()) File.SetUnixFileMode(part, File.GetUnixFileMode(path));
+            if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(part, File.Exists(path) ? File.GetUnixFileMode(path) : OwnerOnly);
             var export = new FileSink(new RdbWriter(file, version ?? DumpFormat.Redis70), map, version);
             export.Write(cluster);
             file.Flush();

@@ -12,6 +12,8 @@ namespace Cluster.Node.Http;
 /// <param name="IsValid">Whether its credentials would still be accepted.</param>
 internal sealed record Caller(User? User, Func<bool> IsValid)
 {
+    private const string AnonymousName = "(anonymous)";
+
     private static readonly User SecretHolder = new(UserRules.Everything("(secret)"));
 
     /// <summary>Another node. The node that a client has reached checks its rights and filters the reply.</summary>
@@ -23,7 +25,13 @@ internal sealed record Caller(User? User, Func<bool> IsValid)
     /// <summary>`~* +@all` gives it no right on this port.</summary>
     public bool NeedsGrants { get; init; }
 
-    public string Name => IsAnonymous ? "(anonymous)" : Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(User!.Rules.Name));
+    /// <summary>It is anonymous where clients need a password, and changes only what <see cref="AnonymousRoutes"/> lists.</summary>
+    public bool LacksPassword { get; init; }
+
+    /// <summary>Its request is for one of those routes.</summary>
+    public bool IsOnAnonymousRoute { get; init; }
+
+    public string Name => IsAnonymous ? AnonymousName : Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(User!.Rules.Name));
 
     /// <summary>For a route that needs more than <see cref="Right.Public"/>.</summary>
     public static Caller Of(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
@@ -32,12 +40,17 @@ internal sealed record Caller(User? User, Func<bool> IsValid)
 
     public static Caller WithSecret(Func<bool> isValid) => new(SecretHolder, isValid);
 
+    /// <summary>The writer of a database knows only the caller's name.</summary>
+    public static string WhyOnlyReadsSql(string name) =>
+        name == AnonymousName ? AnonymousRoutes.Advice : "this user may only read: it lacks the rule sqlite:NAME";
+
     /// <param name="name">The slot, bucket or database.</param>
     public bool Has(Right right, string name = "") => right switch
     {
         Right.Unset => false,
         Right.Probe or Right.Public or Right.SignedIn => true,
         Right.Keys => User is not null && Has(Right.View),
+        not (Right.Metrics or Right.View or Right.ReadBucket or Right.ReadDatabase) when LacksPassword => IsOnAnonymousRoute,
         _ => IsAnonymous
             || (User!.Rules is var rules && ((rules.HasAllRights && !NeedsGrants) || rules.Grants.Any(grant => grant.Gives(right, name)))),
     };

@@ -37,7 +37,9 @@ internal static class HttpExposure
     private static IEnumerable<string> Gaps(ClusterSettings settings, UserRules defaultUser)
     {
         if (!NeedsCredentials(settings) && (ReachesFarther(settings) || !defaultUser.IsUnprotected))
-            yield return "whoever reaches it can read values without a password. Set cluster.http.require-credentials = on";
+            yield return "whoever reaches it can read values without a password, and change buckets and slots"
+                + (settings.HttpAnonymousWrites || defaultUser.IsUnprotected ? " and SQLite databases" : "")
+                + ". Set cluster.http.require-credentials = on";
         if (settings.RespTls && !settings.HttpRequireTls) yield return "it accepts plain HTTP. Set cluster.http.require-tls = on";
     }
 }

@@ -11,6 +11,9 @@ namespace Cluster.Node.Http;
 /// <summary>Lets a request run only while its caller has the right that its route names.</summary>
 internal sealed class HttpGuard
 {
+    private const string CredentialsRequired = "a user's password or the cluster's shared secret is required: use curl -u USER, "
+        + "or -H \"Authorization: Bearer $SECRET\". The command line reads CLUSTER_USER and CLUSTER_PASSWORD, or CLUSTER_SECRET";
+
     private readonly ClusterSettings _settings;
     private readonly RespServices _resp;
     private readonly Credentials _credentials;
@@ -68,7 +71,11 @@ internal sealed class HttpGuard
         bool hadSession = Credentials.Shown(context, "Bearer")?.StartsWith(HttpSessions.TokenPrefix, StringComparison.Ordinal) == true;
         if (_needsCredentials || hadSession) return null;
         var user = _resp.Access.Default;
-        return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null);
+        return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
+        {
+            LacksPassword = !user.Rules.IsUnprotected && !_settings.HttpAnonymousWrites,
+            IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
+        };
     }
 
     private async Task RunAsync(HttpContext context, RequestDelegate next, Caller caller, Right right)
@@ -111,6 +118,7 @@ internal sealed class HttpGuard
 
     private static Task DenyAsync(HttpContext context, Caller caller, Right right, string name)
     {
+        if (caller.IsAnonymous) return ChallengeAsync(context, AnonymousRoutes.Advice);
         var missing = new HttpGrant(right == Right.Keys ? Right.View : right, name);
         string advice = caller is { NeedsGrants: true, User.Rules.HasAllRights: true }
             ? ". Add it, or set cluster.http.require-credentials = on, which gives users with ~* +@all every right on HTTP"
@@ -118,12 +126,11 @@ internal sealed class HttpGuard
         return context.ReplyAsync(Status403Forbidden, $"the user {caller.Name} lacks the ACL rule {missing}{advice}\n");
     }
 
-    private static Task ChallengeAsync(HttpContext context)
+    private static Task ChallengeAsync(HttpContext context, string cause = CredentialsRequired)
     {
         // Basic makes a browser open its own dialog over the page's form.
         bool isFromScript = context.Request.Headers.XRequestedWith.Count > 0;
         context.Response.Headers.WWWAuthenticate = isFromScript ? ["Bearer"] : new[] { "Bearer", "Basic realm=\"cluster\"" };
-        return context.ReplyAsync(Status401Unauthorized, "a user's password or the cluster's shared secret is required: use curl -u USER, "
-            + "or -H \"Authorization: Bearer $SECRET\". The command line reads CLUSTER_USER and CLUSTER_PASSWORD, or CLUSTER_SECRET\n");
+        return context.ReplyAsync(Status401Unauthorized, cause + "\n");
     }
 }

@@ -140,7 +140,7 @@ internal sealed class PipelineRun(
 
     private async ValueTask TakeTurnAsync()
     {
-        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
+        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, Http.Caller.WhyOnlyReadsSql(stream.User.Name));
         if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
         bool hasTurn = await stream.TryTakeTurnAsync(limits.Wait, cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();

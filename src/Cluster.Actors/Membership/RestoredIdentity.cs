@@ -24,6 +24,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
 
     private int? _replicas;
     private SharedConfig? _sharedConfig;
+    private bool? _isStandalone;
 
     /// <summary>
     /// The new cluster has no other nodes, so it starts at the highest level. Every level reads what lower ones archived.
@@ -68,7 +69,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                     + $"bring back cluster-*.info and the objects from shard-{cluster.ShardCount} on, then restore to a new folder");
             }
 
-            (_replicas, _sharedConfig) = (known.Replicas, known.SharedConfig);
+            (_replicas, _sharedConfig, _isStandalone) = (known.Replicas, known.SharedConfig, known.IsStandalone);
             if (levels.RefusalOfOlder("this program", known.RequiredLevel) is { } otherLevel) throw new RestoreFolderException(otherLevel);
             if (known.ClusterId == cluster.Cluster)
             {
@@ -87,7 +88,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                 CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
-        first = first with { SharedConfig = _sharedConfig };
+        first = first with { SharedConfig = _sharedConfig, IsStandalone = _isStandalone };
         if (cluster.History is null) return first;
 
         // The map is the restore's own. The meta shard's log may have been cut on the other side of a move.

@@ -63,12 +63,27 @@ public sealed partial record TopologyContent(
     /// <summary>Adds the map of the shards, which needs the same level.</summary>
     private const byte LayoutFormat = 7;
 
+    /// <summary>Adds the fields that need <see cref="FeatureLevels.ClusterState"/>.</summary>
+    private const byte StateFormat = 8;
+
     private static readonly ConcurrentDictionary<int, ShardMap> InitialMaps = [];
 
     /// <summary>How many numbers shards have had. After a move, not all of those serve.</summary>
     public int ShardCount => Placements.Length;
 
     internal ShardLayout? Layout { get; init; }
+
+    /// <summary>How nodes present themselves to clients. Null: each follows its own `cluster.identity`.</summary>
+    [AddedField]
+    internal bool? IsStandalone { get; init; }
+
+    /// <summary>Every shard is to have a snapshot in the archive that is no older. Cluster time, µs.</summary>
+    [AddedField]
+    internal long? SnapshotOrderedAt { get; init; }
+
+    /// <summary>The cluster from whose archive this one was restored.</summary>
+    [AddedField]
+    internal Guid? RestoredFrom { get; init; }
 
     internal ShardMap Map => Layout?.Map ?? InitialMaps.GetOrAdd(ShardCount, ShardMap.Initial);
 
@@ -143,6 +158,7 @@ public sealed partial record TopologyContent(
         if (SlotDefaults is not null || Life?.Marks.Any(mark => mark.Presence != NodePresence.Up) == true) format = PresenceFormat;
         if (SharedConfig is not null) format = SharedConfigFormat;
         if (Layout is not null) format = LayoutFormat;
+        if (IsStandalone is not null || SnapshotOrderedAt is not null || RestoredFrom is not null) format = StateFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -168,15 +184,24 @@ public sealed partial record TopologyContent(
         SlotDefaults?.Write(to);
         if (format >= LayoutFormat) to.Bool(SharedConfig is not null);
         if (SharedConfig is not null) to.Text(SharedConfig.Json);
+        if (format >= StateFormat)
+        {
+            to.Bool(IsStandalone is not null);
+            if (IsStandalone is { } isStandalone) to.Bool(isStandalone);
+            to.I64(SnapshotOrderedAt ?? 0);
+            to.Guid(RestoredFrom ?? Guid.Empty);
+            to.Bool(Layout is not null);
+        }
+
         Layout?.Write(to);
     }
 
     internal static TopologyContent Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is 0 or > LayoutFormat)
+        if (version is 0 or > StateFormat)
             throw new WireFormatException(
-                $"expected topology format {FirstFormat} to {LayoutFormat}, got {version}") { IsOfNewerBuild = version != 0 };
+                $"expected topology format {FirstFormat} to {StateFormat}, got {version}") { IsOfNewerBuild = version != 0 };
         var clusterId = from.Guid();
         long epoch = from.I64();
         int replicas = from.I32();
@@ -204,6 +229,17 @@ public sealed partial record TopologyContent(
         if (version == SharedConfigFormat || (version >= LayoutFormat && from.Bool()))
             content = content with { SharedConfig = new SharedConfig(from.Text()) };
         if (version < LayoutFormat) return content;
+        if (version >= StateFormat)
+        {
+            content = content with
+            {
+                IsStandalone = from.Bool() ? from.Bool() : null,
+                SnapshotOrderedAt = from.I64() is not 0 and var time ? time : null,
+                RestoredFrom = from.Guid() is var cluster && cluster != Guid.Empty ? cluster : null,
+            };
+            if (!from.Bool()) return content;
+        }
+
         content = content with { Layout = ShardLayout.Read(ref from) };
         return content.Map.Shards.Length == content.ShardCount ? content : throw new WireFormatException("a map for other shards");
     }

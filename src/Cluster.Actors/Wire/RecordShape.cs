@@ -19,6 +19,7 @@ internal sealed class RecordShape
     private readonly ConstructorInvoker _construct;
     private readonly Field[] _fields;
     private readonly string[] _names;
+    private readonly (PropertyInfo Property, FieldValue Value)[] _added;
 
     private RecordShape(Type type)
     {
@@ -36,6 +37,9 @@ internal sealed class RecordShape
             parameter.HasDefaultValue,
             parameter.HasDefaultValue ? parameter.DefaultValue : null));
         _names = Array.ConvertAll(_fields, field => field.Name);
+        _added = [.. type.GetProperties(BindingFlags.Instance | BindingFlags.NonPublic)
+            .Where(property => property.IsDefined(typeof(AddedFieldAttribute)))
+            .Select(property => (property, FieldValue.Of(Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType)))];
     }
 
     public static RecordShape Of(Type type) => Shapes.GetOrAdd(type, static t => new RecordShape(t));
@@ -49,7 +53,10 @@ internal sealed class RecordShape
             values[i] = value is null ? null : _fields[i].Value.Write(value);
         }
 
-        return new ControlFields(_names, values);
+        var names = _names;
+        foreach (var (property, encoding) in _added)
+            if (property.GetValue(record) is { } value) (names, values) = ([.. names, property.Name], [.. values, encoding.Write(value)]);
+        return new ControlFields(names, values);
     }
 
     /// <exception cref="SerializationException">The fields do not make such a record.</exception>
@@ -64,7 +71,11 @@ internal sealed class RecordShape
             arguments[i] = at < 0 ? DefaultOf(_fields[i]) : Read(_fields[i], values[at]);
         }
 
-        return _construct.Invoke(arguments);
+        object record = _construct.Invoke(arguments);
+        foreach (var (property, encoding) in _added)
+            if (Array.IndexOf(names, property.Name) is >= 0 and var at && values[at] is { } value)
+                property.SetValue(record, encoding.Read(value));
+        return record;
     }
 
     private object? Read(Field field, object? value) =>

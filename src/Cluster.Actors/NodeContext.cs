@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Akka.Actor;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
@@ -67,6 +68,14 @@ public sealed class NodeContext
 
     /// <summary>Each shard's leader and replicas, as reported by the nodes.</summary>
     public ShardMembersMap Members { get; } = new();
+
+    /// <inheritdoc cref="TopologyFreshness"/>
+    internal bool IsTopologyCurrent { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    internal ReplicaWatch Replicas { get; } = new();
+
+    /// <inheritdoc cref="LeaderPenalties.Cut"/>
+    internal ImmutableArray<Guid> CutLinks { get; set; } = [];
 
     /// <summary>The newest snapshot; null until there is a topology.</summary>
     public TopologySnapshot? Topology

@@ -11,6 +11,9 @@ public sealed class NodeExtension : IExtension
 
     public NodeContext? Context { get => _context; set => _context = value; }
 
+    /// <summary>Something has connected to the remoting port.</summary>
+    internal bool WasDialled { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public static NodeExtension Get(ActorSystem system) => system.WithExtension<NodeExtension, NodeExtensionProvider>();
 }
 

@@ -198,6 +198,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         var services = new SlotServices(shards.Directory, shards.SlotPolicies, _node.ShardActor)
         {
             Topology = () => _node.Topology?.Content ?? first,
+            IsTopologyCurrent = () => _node.IsTopologyCurrent,
             Time = _node.Time,
             TimeOfDay = _node.Clocks.Hybrid.TimeOfDay,
         };

@@ -135,7 +135,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     {
         await WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
         var (health, unhealthy) = (Host!.Health, Stopwatch.StartNew());
-        while (health.NotReplicatedBecause is not null && unhealthy.Elapsed < patience)
+        while (health.AwaitsReplicas && unhealthy.Elapsed < patience)
         {
             await WaitAsync(Task.Delay(ReplicationPoll, CancellationToken.None), cancellation).ConfigureAwait(false);
             if (health is { NotReadyBecause: null, Shards.HearsAll: true }) unhealthy.Restart();

@@ -36,6 +36,9 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
     /// <summary>Requests a snapshot of every shard that this node leads. Thread-safe.</summary>
     public void WantSnapshots() => Interlocked.Increment(ref _snapshotsWanted);
 
+    /// <summary>Why the monitor got no ping, or null. That is no failure of archiving.</summary>
+    internal string? HeartbeatFailure { get; set; }
+
     internal int SnapshotsWanted => _snapshotsWanted;
 
     /// <summary>

@@ -96,8 +96,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
                 () => MayUpload() && _directory.Map is { IsMoving: true } map && map.Moves > _archiver.DescribedMove),
             new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll,
                 _clock.Now + FirstClearingMicros),
-            new("the heartbeat", archive.Settings.HeartbeatInterval, Quietly(_heartbeat.BeatAsync),
-                () => MayUpload() && _heartbeat.HasGoodNews),
+            new("the heartbeat", took => took + (archive.HeartbeatFailure is null ? archive.Settings.HeartbeatInterval : 5 * Second),
+                BeatAsync, () => MayUpload() && _heartbeat.HasGoodNews),
         ];
         (_lease, _takeover, _newest, _info, _infoCheck) = (_rounds[0], _rounds[1], _rounds[2], _rounds[6], _rounds[7]);
     }
@@ -145,6 +145,22 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         var history = _archiver.History;
         await _archiver.UploadClusterInfoAsync(cancellation).ConfigureAwait(false);
         return _archiver.History != history;
+    }
+
+    private async Task<bool> BeatAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await _heartbeat.BeatAsync(cancellation).ConfigureAwait(false);
+            _archive.HeartbeatFailure = null;
+        }
+        catch (StorageException e)
+        {
+            if (_archive.HeartbeatFailure is null) _log.Warning("{Cause}", e.Message);
+            _archive.HeartbeatFailure = e.Message;
+        }
+
+        return false;
     }
 
     private void OnTick()
@@ -357,7 +373,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
         // A snapshot request suggests that an operator fixed the cause. Retry now, because writes may be blocked.
         if (wanted != _snapshotsWanted) TryAgainNow();
-        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now);
+        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now, _node.Topology?.Content.SnapshotOrderedAt);
         _snapshotsWanted = wanted;
     }
 

@@ -19,7 +19,8 @@ internal sealed class SnapshotQueue(TimeSpan interval)
     /// <param name="shards">The archive status of each shard.</param>
     /// <param name="all">Requests a snapshot of every shard, newer than any in progress.</param>
     /// <param name="time">µs since 1970.</param>
-    public void Plan(IReadOnlyList<ShardArchiveStatus> shards, bool all, long time)
+    /// <param name="orderedAt">The cluster's last order, which an earlier leader may have left undone.</param>
+    public void Plan(IReadOnlyList<ShardArchiveStatus> shards, bool all, long time, long? orderedAt = null)
     {
         foreach (var shard in shards)
         {
@@ -27,7 +28,7 @@ internal sealed class SnapshotQueue(TimeSpan interval)
 
             // A snapshot that is dated in the future must not put off the next one until then.
             bool isAged = interval > TimeSpan.Zero && Math.Abs(time - shard.NewestSnapshot) > (long)interval.TotalMicroseconds;
-            bool isOld = isArchiving && (isAged || shard.HasOtherRecipients);
+            bool isOld = isArchiving && (isAged || shard.HasOtherRecipients || (shard.NewestSnapshot < orderedAt && orderedAt <= time));
 
             // The status may have been taken before the last snapshot was stored.
             bool isKnown = shard.Shard != _running && shard.Shard != _justEnded;

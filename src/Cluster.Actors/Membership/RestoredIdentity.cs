@@ -5,6 +5,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
@@ -89,6 +90,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
         first = first with { SharedConfig = _sharedConfig, IsStandalone = _isStandalone };
+        if (_level >= FeatureLevels.ClusterState) first = first with { RestoredFrom = ArchiveInfo.RestoredFrom(cluster.Settings) };
         if (cluster.History is null) return first;
 
         // The map is the restore's own. The meta shard's log may have been cut on the other side of a move.

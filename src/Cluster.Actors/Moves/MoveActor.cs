@@ -12,6 +12,9 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
 
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Paused parents must not wait for a meta shard without a majority.</summary>
+    private static readonly TimeSpan MetaPatience = TimeSpan.FromSeconds(1);
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private (int Move, MoveClient Client)? _driver;
 
@@ -61,7 +64,10 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     private void Start(ShardLayout first)
     {
         var client = new MoveClient(shards.Router, node.Time, static next => Task.Run(next));
-        var driver = new MoveDriver(client, first.Map, Newest, Leads, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]));
+        var driver = new MoveDriver(client, first.Map, Newest, Leads, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]))
+        {
+            RecordReason = RecordAsync,
+        };
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(
             Self, success: () => new Ended(client, null), failure: failure => new Ended(client, failure.GetBaseException()));
@@ -69,6 +75,14 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         ShardLayout Newest() => node.Topology?.Content.Layout is { } now && now.Map.Moves == first.Map.Moves ? now : first;
 
         bool Leads() => shards.Directory[first.Map.Parents[0]].Leadership.Leader == node.Contact.Self.Id;
+
+        async Task RecordAsync(string reason)
+        {
+            // The end of the move carries the reason again, so a failure here loses it only together with this driver.
+            Task sending =
+                client.SendAsync(ShardId.Meta, batch => MoveOrder.AddReason(batch, node.Contact.Self.Id, first.Map.Moves, reason));
+            await sending.WaitAsync(MetaPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
         async Task RunAsync()
         {

@@ -29,6 +29,9 @@ internal sealed class MoveDriver(
 
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Puts the reason for a cancellation into the topology, before the decision that another driver may find.</summary>
+    public Func<string, Task> RecordReason { get; init; } = static _ => Task.CompletedTask;
+
     public static string Objecting(string what) =>
         $"{what}, and could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
@@ -59,6 +62,7 @@ internal sealed class MoveDriver(
                 (next, reason) = (begun with { Phase = MovePhase.Open }, refused.Message);
             }
 
+            if (next is { Phase: MovePhase.Open } && layout().Cancellation.Length == 0) await RecordReason(reason).ConfigureAwait(false);
             if (next is { } decision) first = await MarkAsync(map.Parents[0], decision).ConfigureAwait(false);
             if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
             // The seal was fenced, or the copy broke. Paused parents must not wait for the pause between attempts.

@@ -25,6 +25,9 @@ public sealed class LinkStatus(Guid node)
 
     public bool Connected { get => _connected; internal set => _connected = value; }
 
+    /// <summary>The peer's process. 0 once its connection has closed, which reveals a dead node long before the link times out.</summary>
+    internal long Process { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public long FramesSent => Interlocked.Read(ref _framesSent);
 
     public long BytesSent => Interlocked.Read(ref _bytesSent);

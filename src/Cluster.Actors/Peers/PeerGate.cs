@@ -131,8 +131,8 @@ public sealed class PeerGate : UntypedActor
             return (HelloRefusal.Level, tooOldHere);
         if (hello.ToNode != _settings.Node)
             return (HelloRefusal.Node, $"this address belongs to node {_settings.Node}, not {hello.ToNode}");
-        return _links.ContainsKey(hello.FromNode)
+        return _links.TryGetValue(hello.FromNode, out var known) && !NodeAddresses.IsElsewhere(Sender, known.Address.Remote)
             ? (null, "")
-            : (HelloRefusal.Unknown, $"{_settings.NodeName} does not know node {hello.FromNode} (yet)");
+            : (HelloRefusal.Unknown, $"{_settings.NodeName} does not know node {hello.FromNode} at that address (yet)");
     }
 }

@@ -236,6 +236,7 @@ public sealed partial class PeerLink
         if (_broken)
         {
             _closed = _broken = false;
+            _status.Process = _remoteProcess;
             ReachBroker();
             Context.System.EventStream.Publish(new PeerUp(_address.Node, _remoteProcess));
         }

@@ -151,6 +151,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         _remote = remote;
         _remoteProcess = process;
         _closed = _broken = false;
+        _status.Process = _remoteProcess;
         Timers.Cancel("hello");
         OpenStream();
         ReachBroker();
@@ -181,6 +182,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     {
         if (_remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
         _closed = _broken = true;
+        _status.Process = 0;
         _status.Requests.Lost();
         _peerBroker.Lost();
         Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));

@@ -155,6 +155,7 @@ public sealed class SocketTransport : Transport
             try
             {
                 var socket = await listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
+                NodeExtension.Get(System).WasDialled = true;
                 _ = WelcomeAsync(socket, (IPEndPoint)socket.RemoteEndPoint!, remoting);
             }
             catch (Exception) when (_stopping.IsCancellationRequested)

@@ -49,7 +49,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     public SlotManager(SlotServices node)
     {
         _node = node;
-        _retention = new SlotRetention(node.Directory, this);
+        _retention = new SlotRetention(node.Directory, this) { KnowsLimits = node.IsTopologyCurrent, History = _history };
         _configured = new SlotDefaults(LimitsOf(node.Policies.Configured), SlotLimitsOrigin.Configuration);
     }
 
@@ -62,6 +62,8 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    private long TimeMicros => (_node.TimeOfDay.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+
     public static Props Props(SlotServices node) => Akka.Actor.Props.Create<SlotManager>(node);
 
     public static SetSlotLimits LimitsOf(SlotPolicies policies) => LimitsOf(policies.Current.Others);
@@ -72,8 +74,11 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
         new ShardJournal(_log, shard).Write(LogLevel.WarningLevel, null, SlotAlarm.Template, SlotAlarm.FieldsOf(standing, shard));
 
     void ISlotEffects.Record(int shard, SlotEventKind kind, SlotStatus standing) => _events.Add(new SlotEvent(
-        (_node.TimeOfDay.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond, shard, standing.Slot.Name, kind,
+        TimeMicros, shard, standing.Slot.Name, kind,
         standing.Slot.Restart.Value, standing.RetainedBytes, kind == SlotEventKind.Lost ? SlotLabels.Of(standing.Slot.Invalidation) : ""));
+
+    void ISlotEffects.RecordDrop(SlotEvent last) =>
+        _events.Add(last with { At = Math.Max(TimeMicros, last.At), Kind = SlotEventKind.Dropped, Bytes = 0, Cause = "" });
 
     protected override void PreStart()
     {

@@ -14,6 +14,11 @@ internal interface ISlotEffects
 
     /// <summary>An event for the history.</summary>
     void Record(int shard, SlotEventKind kind, SlotStatus standing);
+
+    /// <summary>The slot of that event is gone. Only a caller that keeps a history gets this.</summary>
+    void RecordDrop(SlotEvent last)
+    {
+    }
 }
 
 /// <summary>
@@ -26,6 +31,12 @@ internal interface ISlotEffects
 internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effects)
 {
     private readonly Dictionary<int, Watched> _led = [];
+
+    /// <summary>The cluster's limits cannot have been raised without this node knowing (M16).</summary>
+    public Func<bool> KnowsLimits { get; init; } = static () => true;
+
+    /// <summary>What the nodes have recorded so far.</summary>
+    public SlotHistory? History { get; init; }
 
     /// <param name="now">Monotonic µs.</param>
     public void Review(SlotPolicy policy, long now)
@@ -41,6 +52,7 @@ internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effec
             }
 
             if (!_led.TryGetValue(shard, out var led) || led.Term != report.Term) _led[shard] = led = new Watched(report.Term, now);
+            if (led is { HasBaseline: true, IsReconciled: false } && now - led.Since >= policy.GraceMicros) Reconcile(shard, led);
             bool ages = false;
             for (int i = 0; i < report.Slots.Count; i++)
             {
@@ -86,7 +98,7 @@ internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effec
         {
             Changed(shard, standing.State == SlotState.Lost ? standing with { RetainedBytes = before.RetainedBytes } : standing);
         }
-        else if (mayInvalidate && standing.Passed != SlotInvalidation.None)
+        else if (mayInvalidate && standing.Passed != SlotInvalidation.None && (slot.Kind == ReplicationSlotKind.Replica || KnowsLimits()))
         {
             effects.Send(shard, new InvalidateSlot(led.Term, standing));
         }
@@ -95,13 +107,37 @@ internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effec
     private void Changed(int shard, SlotStatus standing)
     {
         if (standing.State != SlotState.Reserved) effects.Alarm(shard, standing);
-        var kind = standing.State switch
+        if (shard != ShardId.Meta) effects.Record(shard, KindOf(standing.State), standing);
+    }
+
+    private static SlotEventKind KindOf(SlotState state) => state switch
+    {
+        SlotState.AtRisk => SlotEventKind.AtRisk,
+        SlotState.Lost => SlotEventKind.Lost,
+        _ => SlotEventKind.Reserved,
+    };
+
+    /// <summary>
+    /// Records what happened around the change of leader, by comparing the committed slots with the history. The last leader's events have
+    /// arrived by now, unless it has died with them.
+    /// </summary>
+    private void Reconcile(int shard, Watched led)
+    {
+        led.IsReconciled = true;
+        if (shard == ShardId.Meta || History?.Events is not { } events) return;
+        var recorded = events.Where(happened => happened.Shard == shard).ToLookup(happened => happened.Slot);
+        foreach (var (name, standing) in led.Slots)
         {
-            SlotState.AtRisk => SlotEventKind.AtRisk,
-            SlotState.Lost => SlotEventKind.Lost,
-            _ => SlotEventKind.Reserved,
-        };
-        if (shard != ShardId.Meta) effects.Record(shard, kind, standing);
+            var last = recorded[name].LastOrDefault()?.Kind;
+            if (last is null && events.Length == SlotHistory.EventsMax) continue; // Its events may have been too old to keep.
+            if (last is null or SlotEventKind.Dropped && standing.Slot.Kind == ReplicationSlotKind.Consumer)
+                effects.Record(shard, SlotEventKind.Created, standing);
+            if (KindOf(standing.State) != (last is SlotEventKind.AtRisk or SlotEventKind.Lost ? last : SlotEventKind.Reserved))
+                effects.Record(shard, KindOf(standing.State), standing);
+        }
+
+        foreach (var gone in recorded.Where(slot => !led.Slots.ContainsKey(slot.Key) && slot.Any(one => one.Kind == SlotEventKind.Created)))
+            if (gone.Last() is { Kind: not SlotEventKind.Dropped } last) effects.RecordDrop(last);
     }
 
     private void ForgetDropped(int shard, Watched led, SlotReport report)
@@ -121,5 +157,7 @@ internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effec
 
         /// <summary>What the first review finds has happened before, and is no event.</summary>
         public bool HasBaseline { get; set; }
+
+        public bool IsReconciled { get; set; }
     }
 }

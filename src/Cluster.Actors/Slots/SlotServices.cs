@@ -10,6 +10,9 @@ public sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policie
     /// <summary>The newest one that the node knows.</summary>
     public Func<TopologyContent?> Topology { get; init; } = static () => null;
 
+    /// <inheritdoc cref="TopologyFreshness"/>
+    internal Func<bool> IsTopologyCurrent { get; init; } = static () => true;
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>For the events of the history.</summary>

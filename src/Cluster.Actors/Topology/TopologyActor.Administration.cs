@@ -120,6 +120,8 @@ public sealed partial class TopologyActor
             content => order switch
             {
                 { Verb: AdminOperation.RaiseLevel } => LevelRules.Begin(content, LevelsOf),
+                { Verb: AdminOperation.Snapshot } when content.Level >= FeatureLevels.ClusterState =>
+                    ("", content with { SnapshotOrderedAt = _node.Clocks.Hybrid.Now }),
                 { Change: { } change } when _node.EditSharedConfig is { } edit => edit(content, order.Node, change),
                 { Verb: >= AdminOperation.MoveFinished and <= AdminOperation.DropShard and not AdminOperation.PreviewMove } =>
                     MoveRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Clocks.Hybrid.Now),

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
@@ -24,13 +25,16 @@ public sealed partial class TopologyActor
     private readonly LeaderPenalties _penalties;
     private readonly RemotingTls? _tls = Context.System.Settings.Setup.Get<RemotingTls>().GetOrElse(null!);
     private long _reportedAt = long.MinValue / 2;
+    private string? _replicas;
 
     private bool Hears(Guid node) => node == _node.Contact.Self.Id || _node.Members.IsHere(node, _clock.Now);
 
     private void ReviewPenalties(long now)
     {
         var cutBefore = _penalties.Cut;
-        if (!_penalties.Review(_content, _tls?.IsRefused() == true, now)) return;
+        bool isNews = _penalties.Review(_content, _tls?.IsRefused() == true, now);
+        _node.CutLinks = _penalties.Cut;
+        if (!isNews) return;
         _reportedAt = long.MinValue / 2;
         foreach (var node in _content.Nodes)
             if (_penalties.Cut.Contains(node.Id) && !cutBefore.Contains(node.Id))
@@ -50,8 +54,9 @@ public sealed partial class TopologyActor
         if (_node.Shards is not { } shards) return;
         long before = _led.Version;
         var changes = _led.Refresh(shards.Directory);
-        if (changes.IsEmpty && now - _reportedAt < ReportMicros) return;
-        _reportedAt = now;
+        string replicas = _node.Replicas.Read(shards, now);
+        if (changes.IsEmpty && replicas == _replicas && now - _reportedAt < ReportMicros) return;
+        (_reportedAt, _replicas) = (now, replicas);
         var report = Report(before, changes);
         if (!_node.Members.Take(report, now, OnMembersChanged)) _node.Members.Take(Report(after: 0, _led.All), now, OnMembersChanged);
         foreach (var node in _content.Nodes)
@@ -61,11 +66,12 @@ public sealed partial class TopologyActor
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
         _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
         _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory, _node.SpareDiskBytes()),
-        _node.Shards?.SlotPolicies.Summary);
+        _node.Shards?.SlotPolicies.Summary) { Replicas = _replicas };
 
     private void OnReport(NodeReport report)
     {
-        if (_content.Find(report.Node) is not { } node || !_node.Members.Admit(report, _content, _clock.Now)) return;
+        if (_content.Find(report.Node) is not { } node || NodeAddresses.IsElsewhere(Sender, Address.Parse(_node.AddressOf(node)))) return;
+        if (!_node.Members.Admit(report, _content, _clock.Now)) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
         ContinueRaise();
         if (report.Slots is { } slots) _node.SlotManager?.Tell(new PeerSlots(node.Id, slots, At(node, SlotManager.Name)));

@@ -36,6 +36,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
     private readonly IActorRef _gate;
     private readonly IActorRef _contact;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly TopologyFreshness _freshness;
     private TopologyContent _content;
     private Lsn _recordLsn = Lsn.None;
 
@@ -55,6 +56,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         _clock = new MonotonicClock(node.Time);
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
         _penalties = new LeaderPenalties(node.Contact.Self.Id, node.Members);
+        _freshness = new TopologyFreshness(node.Contact.Self.Id, node.Members, _clock.Now);
         _sweep = new PlacementSweep(node.Membership);
         _retired = new RetiredShards(node.Membership.KeepRetired);
         _content = content;
@@ -122,6 +124,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         ReviewPenalties(now);
         Publish();
         SendReport(now);
+        _node.IsTopologyCurrent = _freshness.IsCurrent(_content, now);
         PeerMemory.Publish(_node, _content, now);
         RetryAdminRequests(now);
         StoreLevel();

@@ -12,6 +12,9 @@ public readonly record struct ArchivedHashSlots(int From, int To, int Shard);
 /// </summary>
 public sealed record ArchiveInfo
 {
+    /// <summary>The key in <see cref="Settings"/> for the id of the cluster whose archive this one was restored from.</summary>
+    internal const string RestoredFromKey = "restored-from";
+
     private const string Format = "cluster-archive-info";
 
     /// <summary>Adds <see cref="History"/>. A reader that skipped it would restore parents and children together.</summary>
@@ -36,6 +39,9 @@ public sealed record ArchiveInfo
     internal MoveHistory? History { get; init; }
 
     public string Name => ArchiveNames.Info(Sequence);
+
+    internal static Guid? RestoredFrom(IReadOnlyDictionary<string, string> settings) =>
+        Guid.TryParse(settings.GetValueOrDefault(RestoredFromKey), out var cluster) ? cluster : null;
 
     public byte[] Encode() => SealedJson.Seal(Format, History is null ? SealedJson.Version : MovedVersion, writer =>
     {

@@ -87,7 +87,9 @@ public static class ArchiveRestore
             throw new RestoreFolderException(
                 $"{info.Name} maps hash slots to its {count} shards differently from this version: "
                 + "restore with the version that wrote the archive");
-        return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, catalog.Info?.Settings ?? new Dictionary<string, string>())
+        var settings = catalog.Info?.Settings.ToDictionary() ?? [];
+        settings[ArchiveInfo.RestoredFromKey] = catalog.Root.Cluster.ToString();
+        return new RestoredCluster(Guid.NewGuid(), Guid.NewGuid(), count, settings)
         {
             History = catalog.History?.SettledAfter(move),
         };

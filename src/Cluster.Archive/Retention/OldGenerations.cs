@@ -5,23 +5,32 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Retention;
 
 /// <summary>
-/// Retention of the generations before an unsafe recovery. One is deleted when the current generation alone satisfies the policy for every
-/// shard, and it has had no write for the retention period. Abandoned nodes may still be archiving to it.
+/// Retention of the generations before an unsafe recovery, and of the clusters that a restore has replaced. One is deleted when the current
+/// generation alone satisfies the policy for every shard, and it has had no write for the retention period. Abandoned nodes may still be
+/// archiving to it.
 /// </summary>
 internal static class OldGenerations
 {
     public static async Task<List<ArchiveRoot>> FindAsync(
-        IObjectStore store, ArchiveCatalog catalog, RetentionPlan plan, RetentionPolicy policy, CancellationToken cancellation)
+        IObjectStore store, ArchiveCatalog catalog, RetentionPlan plan, RetentionPolicy policy, RetryPolicy retries,
+        CancellationToken cancellation)
     {
         var fulfilled = plan.Shards.Where(static shard => shard.Oldest is not null).Select(static shard => shard.Shard);
         var expired = new List<ArchiveRoot>();
-        if (catalog is not { Root.Generation: > 0, Info: not null, LastStoredAt: { } now } || catalog.Shards.Except(fulfilled).Any())
+        if (catalog is not { Info: { } info, LastStoredAt: { } now } || catalog.Shards.Except(fulfilled).Any())
             return expired;
         var newest = DateTimeOffset.UnixEpoch.AddMicroseconds(now);
-        foreach (var root in await ArchiveRoots.FindAsync(store, catalog.Root.Prefix, cancellation).ConfigureAwait(false))
+        var (own, isRestored) = (catalog.Root, ArchiveInfo.RestoredFrom(info.Settings) is not null);
+        if (own.Generation == 0 && !isRestored)
+            return expired;
+        var roots = await ArchiveRoots.FindAsync(store, own.Prefix, cancellation).ConfigureAwait(false);
+        var clusters = isRestored ? await ArchivedCluster.ReadAsync(store, roots, retries, cancellation).ConfigureAwait(false) : [];
+
+        // The oldest goes first, because only its successor names it.
+        var replaced = (clusters.Find(cluster => cluster.Id == own.Cluster)?.Predecessors(clusters) ?? []).Reverse()
+            .SelectMany(cluster => roots.Where(root => root.Cluster == cluster.Id));
+        foreach (var root in replaced.Concat(roots.Where(root => root.Cluster == own.Cluster && root.Generation < own.Generation)))
         {
-            if (root.Cluster != catalog.Root.Cluster || root.Generation >= catalog.Root.Generation)
-                continue;
             var objects = await ListAsync(store, root, cancellation).ConfigureAwait(false);
             if (objects.Count > 0 && objects.TrueForAll(item => newest - item.Modified >= policy.KeepFor))
                 expired.Add(root);

@@ -44,6 +44,11 @@ public sealed record StoreAddress
         return url.Scheme == "s3" ? ParseBucket(text, uri) : new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) };
     }
 
+    /// <summary>Why it may not mean what its author meant, or null.</summary>
+    public string? Doubt => Platform.HasLinuxForm && Text.StartsWith("file://", StringComparison.OrdinalIgnoreCase) && Text.Contains('#')
+        ? $"ends at its #, so the folder is {Folder}. If the # belongs to the name, write %23 or give a plain path"
+        : null;
+
     /// <summary>Opens the store for writing and probes a server's <see cref="IObjectStore.Protections"/>.</summary>
     public async Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation = default) => Location is null
         ? new RetryingObjectStore(FolderObjectStore.Open(Folder!), retries)

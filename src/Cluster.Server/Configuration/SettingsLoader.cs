@@ -66,6 +66,7 @@ public static class SettingsLoader
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
         reader.Locating(() => SettingsRules.Check(settings, warnings));
+        if (settings.Archive?.Address.Doubt is { } doubt) warnings.Add($"cluster.archive.url {doubt}");
         // Remove the secret so that printing the ActorSystem's configuration does not reveal it.
         var akka = HoconParser.Parse($"""
             {StoredFormats}

@@ -1,4 +1,4 @@
-// Administrative actions, each with a preview from the newest overview.
+// Administrative actions, each with a preview.
 /** @import { NodeRow, Overview, Shard } from './live.js' */
 import { ask, request } from './api.js';
 import { h } from './dom.js';
@@ -8,24 +8,24 @@ import { confirmAction, facts, field, notice, select } from './parts.js';
 /** @param {Shard[]} shards */
 const sizeOf = shards => bytes(sum(shards.map(shard => shard.bytes ?? 0)));
 
-/** @param {Overview} overview @param {NodeRow} node */
-export function drain({ nodes, shards }, node) {
-  /** @param {Shard} shard @param {NodeRow} holder */
-  const isOn = (shard, holder) => shard.replicas.some(replica => replica.node === holder.name);
-  const held = shards.filter(shard => isOn(shard, node));
-  const takers = nodes.filter(other => other.duty === 'serving' && other.status !== 'unreachable');
-  const copied = held.filter(shard => takers.some(taker => !isOn(shard, taker)));
+/** @param {NodeRow} node */
+export async function drain(node) {
+  /** @type {{ leaders: number, replicas: number, bytes: number, copies: number, warnings: string[] } | Error} */
+  const cost = await ask('drain', { node: node.name }).catch(error => error);
   confirmAction({
     title: `Drain ${node.name}?`,
     preview: [
       h('p', '', 'It hands over its leaders, then its replicas. Its clients stay connected. For a restart you need no drain.'),
-      facts([['Leaders to move', node.leads], ['Replicas to remove', held.length], ['Data to copy', sizeOf(copied)]]),
-      copied.length < held.length && notice('warn', `No other node can take ${counted(held.length - copied.length, 'replica')}. `,
-        'Those shards will have one copy fewer, and may not survive a failure. Add a node first.'),
-      shards.some(shard => !shard.leader) && notice('warn', 'No drain finishes while a shard has no leader.'),
+      ...cost instanceof Error ? [notice('warn', `Its cost is unknown: ${cost.message}`)] : [
+        facts([
+          ['Leaders to move', cost.leaders], ['Replicas to remove', cost.replicas], ['Data to copy', bytes(cost.bytes)],
+          ['Copies left', cost.copies],
+        ]),
+        ...cost.warnings.map(warning => notice('warn', warning)),
+      ],
     ],
     verb: 'Drain',
-    isDangerous: copied.length < held.length,
+    isDangerous: cost instanceof Error || cost.warnings.length > 0,
     run: () => request('drain', { node: node.name }, { method: 'POST' }).then(() => 'It has begun. The overview shows its progress.'),
   });
 }

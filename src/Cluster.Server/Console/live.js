@@ -6,7 +6,8 @@ import { ask, poll } from './api.js';
  *   diskBytes: number }} Sample
  * @typedef {{ version: string, uptimeSeconds: number, clients: number, memoryLimitBytes: number, diskFreeBytes: number | null,
  *   samples: Sample[] }} Usage
- * @typedef {{ name: string, status: string, duty: string, resp: string, replicas: number, leads: number, usage: Usage | null }} NodeRow
+ * @typedef {{ name: string, status: string, duty: string, resp: string, replicas: number, leads: number, usage: Usage | null,
+ *   mayStop: boolean, neededBecause?: string }} NodeRow
  * @typedef {{ node: string, state: string, votes: boolean, lagRecords: number | null }} Replica
  * @typedef {{ shard: number, leader: string | null, spare: number, keys: number | null, bytes: number | null,
  *   operationsPerSecond: number, replicas: Replica[] }} Shard
@@ -14,7 +15,7 @@ import { ask, poll } from './api.js';
  *   bytesPerSecond: number, reason: string }} Move
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: { text: string, remedy: string }[],
- *   events: { time: string, kind: string, text: string }[], move?: Move, advice?: string[] }} Overview
+ *   events: { time: string, kind: string, text: string }[], move?: Move, advice?: string[], meta?: Shard }} Overview
  */
 
 export const historyMillis = 300_000;

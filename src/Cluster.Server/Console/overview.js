@@ -52,19 +52,24 @@ function createCharts() {
   ];
 }
 
+/** @param {{ state: string }} replica */
+const isInService = ({ state }) => state === 'leader' || state === 'follower';
+
 /** @param {number[]} sizes */
 const least = sizes => sizes.length > 0 ? bytes(Math.min(...sizes)) : '?';
 
 /** @param {Overview} overview */
-function verdict({ health, summary, nodes, shards }) {
+function verdict({ health, summary, nodes, shards, meta }) {
   /** @param {unknown[]} some @param {unknown[]} all */
   const share = (some, all) => [some.length, h('span', 'muted', ` / ${all.length}`)];
+  const metaCopies = meta?.replicas ?? [];
   return h('section', 'verdict',
     svg('svg', { class: `symbol ${tones[health]}`, viewBox: '0 0 24 24', 'aria-hidden': 'true' }, svg('path', { d: symbols[health] })),
     h('div', '', h('h1', '', capital(health)), h('p', 'muted', summary)),
     shards.length > 0 && facts([
       ['Nodes up', share(nodes.filter(node => node.status !== 'unreachable'), nodes)],
       ['Shards led', share(shards.filter(shard => shard.leader), shards)],
+      ['Meta copies', share(metaCopies.filter(isInService), metaCopies)],
       ['Keys', [shards.some(shard => shard.keys === null) && '≥ ', number(sum(shards.map(shard => shard.keys ?? 0)))]],
       ['Clients', number(sum(nodes.map(node => node.usage?.clients ?? 0)))],
     ]));
@@ -99,14 +104,15 @@ function nodes(overview) {
       nodeUsage(node),
       may('admin') && overview.nodes.length > 1 && (node.duty === 'draining'
         ? button('Resume', () => endDrain(node), { 'aria-label': `Resume ${node.name}` })
-        : button('Drain', () => drain(overview, node), { 'aria-label': `Drain ${node.name}` }))))));
+        : button('Drain', () => drain(node), { 'aria-label': `Drain ${node.name}` }))))));
 }
 
 /** @param {NodeRow} node */
-function nodeName({ name, status, duty, resp, usage }) {
+function nodeName({ name, status, duty, resp, usage, mayStop, neededBecause }) {
   const tone = status === 'up' ? 'good' : status === 'unreachable' ? 'bad' : 'warn';
   return h('div', 'name', h('h3', `dot ${tone}`, name), status !== 'up' && badge(status, tone), duty !== 'serving' && badge(duty, 'warn'),
-    h('p', { class: 'muted', title: usage ? `Release ${usage.version}` : undefined }, resp, usage && ` · up ${age(usage.uptimeSeconds)}`));
+    h('p', { class: 'muted', title: usage ? `Release ${usage.version}` : undefined }, resp, usage && ` · up ${age(usage.uptimeSeconds)}`),
+    status !== 'unreachable' && h('p', { class: 'muted', title: neededBecause }, mayStop ? 'May stop' : 'Must keep running'));
 }
 
 /** @param {NodeRow} node */
@@ -130,7 +136,7 @@ function replica(node, shard, isDense) {
 function shards(overview, listsAll) {
   /** @param {Shard} shard */
   const service = ({ replicas, leader }) => {
-    const serving = replicas.filter(({ state }) => state === 'leader' || state === 'follower').length;
+    const serving = replicas.filter(isInService).length;
     return badge(`${serving} of ${replicas.length}`, !leader ? 'bad' : serving < replicas.length ? 'warn' : '');
   };
   const rows = listsAll ? overview.shards : overview.shards.toSorted((a, b) => a.spare - b.spare).slice(0, listedShardsMax);

@@ -34,7 +34,7 @@ internal static class ArchiveHosting
             Recipients = target.Recipients,
             Retries = retries,
             Retention = target.Retention,
-            Info = Describe(root, settings, shards),
+            Info = Describe(root, settings, shards, storage.Bootstrap.Load().Committed?.RestoredFrom),
         });
         return new ArchiveContext(archiver, target.Settings);
     }
@@ -46,7 +46,7 @@ internal static class ArchiveHosting
         [.. Enumerable.Range(0, shards).Select(shard =>
             new ArchivedHashSlots(HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1, shard))];
 
-    private static ArchiveInfo Describe(ArchiveRoot root, ClusterSettings settings, int shards) => new()
+    private static ArchiveInfo Describe(ArchiveRoot root, ClusterSettings settings, int shards, Guid? restoredFrom) => new()
     {
         Sequence = 0,
         ClusterId = root.Cluster,
@@ -54,7 +54,8 @@ internal static class ArchiveHosting
         ShardCount = shards,
         CreatedAt = 0,
         HashSlots = HashSlotsOf(shards),
-        Settings = new Dictionary<string, string>
+        Settings = new Dictionary<string, string>(
+            restoredFrom is null ? [] : [KeyValuePair.Create(ArchiveInfo.RestoredFromKey, $"{restoredFrom}")])
         {
             ["cluster.name"] = settings.Name,
             ["cluster.shards"] = shards.ToString(CultureInfo.InvariantCulture),

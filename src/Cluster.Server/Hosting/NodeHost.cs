@@ -128,6 +128,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         EventLoops.Count = _storage.Threads.EventLoops;
         var stored = RefuseUnfit(_storage);
         _sqlite = new ClusterDatabases(_settings, databases => Monitored(databases));
+        _health.AlarmSources.Enqueue(() => NodeAlarms.OfDatabases(_sqlite.Alarms, _settings.NodeName));
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
         _resp = new RespServices(
             _storage.State.NodeId, _settings.NodeName, Release.Version, _settings.Routing, _topology, new RespMetrics())
@@ -149,8 +150,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             TraceOneIn = _settings.Telemetry.TraceOneIn,
         };
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
-        Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
+        var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
+        _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
         _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
+        _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         _bucketExpiry = new ExpirySchedule(_resp, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
@@ -289,6 +292,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Shards = _settings.Shards,
                 Replicas = _settings.Replicas,
                 Levels = _levels,
+                // A closed port is dialled five times a second. A dial to a machine that was off must time out first.
+                DialWait = TimeSpan.FromSeconds(_settings.Remoting.Port == 0 ? 0 : SettingsRules.IsLoopback(address.Host!) ? 1 : 5),
             },
             BootstrapStore = _storage.Bootstrap,
             Clocks = _clocks,
@@ -363,6 +368,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _aclFile?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
+        _node?.Replicas.IsStopping = true;
         _listeners?.StopAcceptingClients();
         if (_sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await TransferLeadershipsAsync().ConfigureAwait(false);
@@ -406,6 +412,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         long since = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(LeaderPoll);
         var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
+        _health.Survey = new HealthSurvey(_node!, shards);
         var queues = shards.Directory.Map.Serving.Prepend(ShardId.Meta).Select(shards.Router.QueueOf);
         bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))

@@ -50,16 +50,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
     }
 
     /// <summary>Called once the node has its backend, which some settings need.</summary>
-    public void Start()
-    {
-        // The file's bound may be lower than the cluster's, so nothing is evicted before that is known.
-        lock (_copy)
-        {
-            if (!_resp.Access.IsBehind) EvictionSettings.Publish(_resp);
-        }
-
-        _following = FollowAsync(_node!);
-    }
+    public void Start() => _following = FollowAsync(_node!);
 
     /// <summary>Puts the newest topology into force now.</summary>
     public void Refresh()
@@ -99,10 +90,12 @@ internal sealed class SharedConfigService : IAsyncDisposable
         var (access, newer) = (_resp.Access, Task.CompletedTask);
         string? offered = null;
         string[] overridden = [];
+        bool isBounded = false;
         while (!_stop.IsCancellationRequested)
         {
             if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
             Refresh();
+            isBounded = isBounded || TryPublishBound(node);
             if (_resp.Share is not null && _resp.Topology.Level >= FeatureLevels.PeerRequests)
             {
                 string? own = access.OwnDefault is { IsUnprotected: false } rules ? rules.ToString() : null;
@@ -114,6 +107,19 @@ internal sealed class SharedConfigService : IAsyncDisposable
 
             await newer.WaitAsync(ReviewInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>A higher bound than the file's may have been stored while this node was away (M16).</summary>
+    private bool TryPublishBound(NodeContext node)
+    {
+        if (_resp.RestartedAt is not null && node.Topology?.Content.Nodes.Length != 1 && !node.IsTopologyCurrent) return false;
+        lock (_copy)
+        {
+            Refresh();
+            if (!_resp.Access.IsBehind) EvictionSettings.Publish(_resp);
+        }
+
+        return true;
     }
 
     private async Task<bool> TryCatchUpAsync(string? ownDefault)

@@ -33,6 +33,8 @@ internal sealed class NodeApi(
             Probe("ready", () => health.NotReadyBecause),
             Probe("serving", () => health.NotServingBecause),
             Probe("replicated", () => health.NotReplicatedBecause),
+            Probe("stoppable", () => health.NotStoppableBecause),
+            Probe("readable", () => health.Pending ?? health.Shards?.ReadProblem(takesAnyAge: resp.MaxStaleness <= TimeSpan.Zero)),
             new(Get, "/health", NotFoundAsync, Right.Probe),
             new(Get, "/health/{**unknown}", NotFoundAsync, Right.Probe),
             new(Get, "/api/session", SessionEndpoint.GetAsync, Right.SignedIn),

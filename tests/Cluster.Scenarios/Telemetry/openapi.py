@@ -70,6 +70,8 @@ while not (archived := call("findKeyChanges", key="k")["changes"]):
     pass
 call("getPastValue", key="k", lsn=archived[0]["lsn"])
 call("restoreKey", key="k", lsn=archived[0]["lsn"], replace="true")
+call("probeStoppable", status=503)
+call("previewDrain", node="one")
 call("drainNode", node="one", status=400)
 call("endDrain", node="one")
 call("transferShard", shard=0, node="one")

@@ -5,8 +5,8 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>
-/// The protocol by which new nodes agree on their first topology, exactly once. Pure except for the store. When exactly <c>expect</c> nodes
-/// see the same set, the lowest id proposes. Each node stores and confirms the proposal. The proposer commits when all have confirmed, and
+/// The protocol by which new nodes agree on their first topology, exactly once. Pure except for the store. When <c>expect</c> or more nodes
+/// see the same set, the lowest id proposes to all. Each stores and confirms the proposal. The proposer commits when all have confirmed, and
 /// the others learn it from any node that has committed.
 /// Invariants:
 /// B1 A confirmation or refusal is sent only after it is stored.
@@ -119,7 +119,7 @@ public sealed class BootstrapCore
         var seen = Sees(now);
         // Of several nodes that would each found a cluster alone, the lowest does. The others join it.
         if (_expect == 1 && seen[0] == _self.Id) seen = [_self.Id];
-        bool agreed = _expect > 0 && seen.Length == _expect && AllSee(seen);
+        bool agreed = _expect > 0 && (_expect == 1 ? seen.Length == 1 : seen.Length >= _expect) && AllSee(seen);
         if (_state.Stored is { } held)
         {
             bool otherSet = agreed && seen[0] == _self.Id && !SameNodes(held, seen);
@@ -148,7 +148,7 @@ public sealed class BootstrapCore
         var proposal = message.Proposal;
         if (_state.Committed is { } committed) Reply(sender, new TopologyCommitted(committed));
         else if (_state.Refused.Contains(proposal.Id)) Reply(sender, new ProposalRefused(proposal.Id, _self.Id));
-        else if (!proposal.Names(_self.Id) || proposal.Content.Nodes.Length != _expect) return;
+        else if (!proposal.Names(_self.Id) || proposal.Content.Nodes.Length < _expect || _expect < 2) return;
         // This node restarted with another build after the proposer saw it. Refusing lets the proposer try again.
         else if (!_levels.Contains(proposal.Content.RequiredLevel)) On(new AbandonProposal(proposal.Id), sender);
         else if (_state.Stored?.Id == proposal.Id) Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));
@@ -345,8 +345,6 @@ public sealed class BootstrapCore
         foreach (var id in seen)
             if (id != _self.Id && _contacts[id].Info is var other && other.Expect != _expect)
                 return $"; {other.Node.Name} has bootstrap-expect = {other.Expect}: give all founders the same number";
-        if (seen.Length > _expect)
-            return $"; that is {seen.Length - _expect} too many: set bootstrap-expect = {seen.Length} on all, or 0 on those that only join";
         return unreachableSeed is null ? "" : $"; the seed node {unreachableSeed} does not answer";
     }
 

@@ -16,6 +16,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
 {
     public const string FileName = "bootstrap.state";
 
+    private const string GivenUpPrefix = "given-up";
     private const uint Magic = 0x5342_4C43;
     private const int HeaderBytes = 16;
 
@@ -28,7 +29,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     /// <summary>After a failed save this is the state from before it: the file may show the new one, which a power loss can undo.</summary>
     public BootstrapState Load()
     {
-        lock (_gate) return _stored = (_hasFailed ? _stored : null) ?? Read();
+        lock (_gate) return _stored = (_hasFailed ? _stored : null) ?? WithGivenUpMark(Read());
     }
 
     /// <summary>Saves the state that was loaded or saved last, if the file no longer has it. Any thread.</summary>
@@ -90,9 +91,30 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         lock (_gate)
         {
             _hasFailed = true;
-            StateFile.Replace(files, _path, bytes);
+            try
+            {
+                StateFile.Replace(files, _path, bytes);
+            }
+            catch (StorageException) when (state.SupersededBy is { } newer)
+            {
+                // An empty file needs no block of the disk.
+                files.Open(Path.Combine(folder, $"{GivenUpPrefix}.{newer.Generation}.{newer.Recovery:N}"), FileOpening.Replace).Dispose();
+                files.SyncFolder(folder);
+            }
+
             (_stored, _hasFailed) = (state, false);
         }
+    }
+
+    /// <summary>A mark no longer counts once the node has taken part in that recovery.</summary>
+    private BootstrapState WithGivenUpMark(BootstrapState state)
+    {
+        if (state is not { Committed: { } own, SupersededBy: null, Recovering: null }) return state;
+        foreach (string file in files.ListFiles(folder))
+            if (Path.GetFileName(file).Split('.') is [GivenUpPrefix, var number, var id] && long.TryParse(number, out long generation)
+                && generation > own.RecoveryGeneration && Guid.TryParse(id, out var recovery))
+                return state with { SupersededBy = new ClusterLineage(own.ClusterId, generation, recovery) };
+        return state;
     }
 
     /// <summary>Covers the length field and the body.</summary>

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Storage;
 
@@ -15,6 +16,18 @@ public sealed partial class DiscoveryActor
     /// <summary>The conflicts already logged.</summary>
     private readonly HashSet<string> _conflicts = new(StringComparer.Ordinal);
     private long _conflictsSince;
+
+    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
+    private TimeSpan IdentityWait => _settings.IdentityWait
+        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
+
+    private bool HasAskedEnough(TimeSpan waited) => (AllHaveReplied() || waited >= IdentityWait)
+        && (Topology is not null || _contacts.Values.Any(contact => contact.Info.Lineage is not null)
+            || waited >= _settings.ListenWait(NodeExtension.Get(Context.System).WasDialled, hasContact: _contacts.Count > 0));
+
+    /// <summary>A member that has really moved announces itself again once its old address has stayed silent.</summary>
+    private bool MayBeCopy(NodeEntry announced) => Topology!.Find(announced.Id) is { } listed
+        && announced.Remote != (listed.Id == _settings.Self.Id ? _settings.Self.Remote : _node.Addresses.RemoteOf(listed));
 
     private void OnSameIdentity(ContactInfo info)
     {
@@ -33,6 +46,8 @@ public sealed partial class DiscoveryActor
             case LineageRelation.OtherCluster:
                 string line = $"this node's data folder belongs to cluster {own.ClusterId}, "
                     + $"but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
+                if (Topology.Nodes.Length == 1)
+                    line += $". To join that cluster, move this folder away, and start with {info.Node.Remote} as a seed node";
                 if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
                 else LogConflict(line);
                 break;
@@ -53,7 +68,7 @@ public sealed partial class DiscoveryActor
         }
     }
 
-    /// <summary>The node must stop even if its disk fails. It then learns the same again after its next start.</summary>
+    /// <summary>The node must stop even if its disk takes nothing at all.</summary>
     private void RememberGivenUp(ClusterLineage newer)
     {
         try

@@ -70,10 +70,6 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
 
     private long Now => _clock.Now;
 
-    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
-    private TimeSpan IdentityWait => _settings.IdentityWait
-        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
-
     public static Props Props(NodeContext node) =>
         Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
 
@@ -115,7 +111,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         if (_gates.WasClockSetBack()) _gates.Open(ContactPoints());
         if (now - _probedAt >= (_phase == Phase.Settled ? SettledProbeEveryMicros : ProbeEveryMicros)) Probe(now);
 
-        if (_phase == Phase.Asking && (AllHaveReplied() || now - _startedAt >= IdentityWait.TotalMicroseconds))
+        if (_phase == Phase.Asking && HasAskedEnough(TimeSpan.FromMicroseconds(now - _startedAt)))
         {
             _phase = Phase.Forming;
             foreach (var (info, at) in _contacts.Values) _bootstrap.Heard(info, at);
@@ -354,6 +350,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
             return;
         }
 
+        if (MayBeCopy(message.Node)) return;
         long now = Now;
         foreach (var holder in Topology.Nodes)
         {

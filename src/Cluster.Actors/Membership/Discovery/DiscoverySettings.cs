@@ -38,4 +38,15 @@ public sealed record DiscoverySettings
 
     /// <summary>How long startup waits for peers to reveal a running node with the same identity.</summary>
     public TimeSpan IdentityWait { get; init; } = TimeSpan.FromMilliseconds(700);
+
+    /// <summary>How long it takes a running cluster to dial this node's address. Zero if no cluster can know it.</summary>
+    internal TimeSpan DialWait { get; init; }
+
+    /// <summary>
+    /// How long a node that would found a cluster without asking anybody listens first (M3). It may have lost its disk, and its cluster
+    /// then keeps dialling it. Whoever has connected gets time to say who it is.
+    /// </summary>
+    internal TimeSpan ListenWait(bool wasDialled, bool hasContact) =>
+        Expect != 1 || DialWait == TimeSpan.Zero || Seeds.Any(seed => seed != Self.Remote) ? TimeSpan.Zero
+        : DialWait + TimeSpan.FromSeconds(!wasDialled ? 0 : hasContact ? 1 : 10);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka.Actor;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
@@ -9,12 +10,20 @@ namespace Cluster.Actors.Membership;
 /// </summary>
 internal sealed class NodeAddresses
 {
-    /// <summary>A node keeps its address this long after its last message, so a process on a copy of its folder cannot take over.</summary>
+    /// <summary>
+    /// A node has this long to answer at its address once another is claimed for it, so a process on a copy of its folder cannot take over.
+    /// Earlier silence proves nothing: this process may have been paused, or have just started.
+    /// </summary>
     public const long HeldMicros = 3_000_000;
 
     private readonly ConcurrentDictionary<Guid, Sighting> _sightings = [];
 
-    private sealed record Sighting(string Listed, string Remote, long At);
+    private sealed record Sighting(string Listed, string Remote, long? ClaimedAt = null);
+
+    /// <summary>Whether a message comes from another address than that node's. The scheme changes with TLS.</summary>
+    public static bool IsElsewhere(IActorRef sender, Address node) =>
+        sender.Path.Address is { HasGlobalScope: true } from
+        && (from.Port != node.Port || !string.Equals(from.Host, node.Host, StringComparison.OrdinalIgnoreCase));
 
     public string RemoteOf(NodeEntry listed) => Find(listed)?.Remote ?? listed.Remote;
 
@@ -22,9 +31,10 @@ internal sealed class NodeAddresses
     public bool Heard(NodeEntry listed, string remote, long now)
     {
         bool isNew = remote != RemoteOf(listed);
-        if (isNew && remote != listed.Remote && now - Find(listed)?.At < HeldMicros) return false;
-        _sightings[listed.Id] = new Sighting(listed.Remote, remote, now);
-        return isNew;
+        long claimedAt = Find(listed)?.ClaimedAt ?? now;
+        bool isHeld = isNew && remote != listed.Remote && now - claimedAt < HeldMicros;
+        _sightings[listed.Id] = isHeld ? new(listed.Remote, RemoteOf(listed), claimedAt) : new(listed.Remote, remote);
+        return isNew && !isHeld;
     }
 
     private Sighting? Find(NodeEntry listed) =>

@@ -55,11 +55,14 @@ public enum AdminOperation : byte
     /// <summary>Describes what <see cref="BeginMove"/> would do. The asked node answers it.</summary>
     PreviewMove = 15,
 
-    /// <summary>Asks the driver of the move with that number to cancel it.</summary>
+    /// <summary>Asks the driver of the move with that number to cancel it. A driver that asks names its node and a reason.</summary>
     CancelMove = 16,
 
     /// <summary>Removes the replicas of a retired shard.</summary>
     DropShard = 17,
+
+    /// <summary>Orders a snapshot of every shard for the archive.</summary>
+    Snapshot = 18,
 }
 
 /// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>
@@ -103,13 +106,13 @@ public sealed record AdminRequest(
     {
         var value = batch.Value(0);
         var rest = new WireReader(value[ValueBytes..].ToArray());
-        var verb = (AdminOperation)value[0];
+        var (verb, node) = ((AdminOperation)value[0], new Guid(batch.Key(0)));
         return new AdminRequest(
-            number, verb, new Guid(batch.Key(0)), BinaryPrimitives.ReadInt32LittleEndian(value[1..]),
+            number, verb, node, BinaryPrimitives.ReadInt32LittleEndian(value[1..]),
             verb == AdminOperation.SlotLimits ? SlotSerializer.ReadLimits(ref rest) : null,
             verb == AdminOperation.SharedConfig ? new SharedConfig(rest.Text()) : null,
             verb is AdminOperation.BeginMove or AdminOperation.PreviewMove ? MoveWish.Read(ref rest) : null,
-            verb == AdminOperation.MoveCancelled ? rest.Text() : "");
+            verb == AdminOperation.MoveCancelled || (verb == AdminOperation.CancelMove && node != Guid.Empty) ? rest.Text() : "");
     }
 }
 

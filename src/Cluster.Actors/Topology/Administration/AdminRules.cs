@@ -10,6 +10,9 @@ internal static class AdminRules
     /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
     public const string Unconfirmed = "TRYAGAIN cannot confirm";
 
+    /// <summary>The argument of a drain that must not lower the number of copies.</summary>
+    public const int KeepCopies = 1;
+
     /// <summary>The maximum of `cluster.replicas`.</summary>
     private const int ReplicasMax = 7;
 
@@ -31,6 +34,8 @@ internal static class AdminRules
                 "ERR that node is not in the cluster: CLUSTER NODES lists the members", null);
         return order.Verb switch
         {
+            AdminOperation.Drain when order.Argument == KeepCopies && LacksTakers(content, node, isHere) =>
+                ($"ERR {node.Name} is not drained, because shards would lose a copy: add a node first", null),
             AdminOperation.Drain => Drain(content, node),
             AdminOperation.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
             AdminOperation.Replace when isHere(node.Id) =>
@@ -53,6 +58,12 @@ internal static class AdminRules
             if (content.PlacementOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node))
                 count++;
         return count;
+    }
+
+    private static bool LacksTakers(TopologyContent content, NodeEntry node, Func<Guid, bool> isHere)
+    {
+        int takers = content.Nodes.Count(one => one.Id != node.Id && content.MarkOf(one.Id).Duty == NodeDuty.Serving && isHere(one.Id));
+        return content.Placements.Any(placed => takers < Math.Min(content.Replicas, placed.Length));
     }
 
     private static (string, TopologyContent?) Drain(TopologyContent content, NodeEntry node)
@@ -82,7 +93,8 @@ internal static class AdminRules
 
         return content.MarkOf(node.Id).Duty == NodeDuty.Draining
             ? ($"TRYAGAIN {node.Name} still has {left} replicas: CLUSTER PLACEMENT shows the drain's progress", null)
-            : ($"ERR {node.Name} has {left} replicas: CLUSTER DRAIN {node.Name} first", null);
+            : ($"ERR {node.Name} has {left} replicas: CLUSTER DRAIN {node.Name} first"
+                + (LacksTakers(content, node, isHere) ? ". Add a node before that, or shards lose a copy" : ""), null);
     }
 
     private static (string, TopologyContent?) Place(TopologyContent content, int shard, NodeEntry node, bool adds)

@@ -70,8 +70,14 @@ internal sealed class PlacementDraft
     public DraftShard[] Shards { get; }
 
     /// <summary>The desired replica count. A lost node counts only for the shards it holds, because it may return.</summary>
-    public int WishOf(DraftShard shard) =>
-        PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, _nodes + shard.Desired.Count(n => Standings[n] == NodeAvailability.Gone));
+    public int WishOf(DraftShard shard)
+    {
+        int nodes = _nodes + shard.Desired.Count(n => Standings[n] == NodeAvailability.Gone);
+
+        // The meta shard grows to odd numbers, but never shrinks to fewer copies than the data has (M6).
+        int kept = Math.Min(shard.Desired.Count, Math.Min(_input.Replicas, nodes));
+        return Math.Max(kept, PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, nodes));
+    }
 
     public int LiveVoters(DraftShard shard) =>
         shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);

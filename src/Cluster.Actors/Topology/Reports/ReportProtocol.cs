@@ -30,6 +30,10 @@ public sealed record NodeReport(
 {
     public ImmutableArray<Guid> Unheard { get; } = Unheard.IsDefault ? [] : Unheard;
 
+    /// <summary>See <see cref="ReplicaWatch.Read"/>. Null for a build that does not report it.</summary>
+    [AddedField]
+    internal string? Replicas { get; init; }
+
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 
     internal bool HearsNoOther(TopologyContent content) =>

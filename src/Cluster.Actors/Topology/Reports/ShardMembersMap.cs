@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 
 namespace Cluster.Actors.Topology;
@@ -19,7 +20,7 @@ public sealed class ShardMembersMap
     private const long RecentMicros = 2_500_000;
 
     private readonly Dictionary<Guid, Heard> _nodes = [];
-    private readonly Dictionary<Guid, Arrival> _arrivals = [];
+    private readonly ConcurrentDictionary<Guid, Arrival> _arrivals = [];
     private volatile ShardMembers[] _shards = [];
 
     private readonly record struct Heard(long ProcessId, long Version, long At, long Epoch, NodeLevels Levels, bool Missed);
@@ -50,7 +51,7 @@ public sealed class ShardMembersMap
     /// </summary>
     internal NodeReport? RecentReportOf(Guid node, long now) => RecentArrivalOf(node, now)?.Report;
 
-    /// <summary>The last report of another node, however old.</summary>
+    /// <summary>The last report of another node, however old. Any thread.</summary>
     internal NodeReport? LastReportOf(Guid node) => _arrivals.GetValueOrDefault(node).Report;
 
     internal long VersionOf(Guid node) => _nodes.GetValueOrDefault(node).Version;

@@ -19,7 +19,7 @@ internal sealed class ReshardStatus
 
     public MoveProgress Newest { get; }
 
-    public bool IsMoving => Newest.State is not ("none" or MoveProgress.Finished or MoveProgress.Cancelled);
+    public bool IsMoving => Newest.State is not (MoveProgress.None or MoveProgress.Finished or MoveProgress.Cancelled);
 
     public IEnumerable<string> Addresses => _lines.Where(line => line.ContainsKey("node")).Select(line => line["resp"]);
 

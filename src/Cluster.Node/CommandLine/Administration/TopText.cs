@@ -20,6 +20,8 @@ internal sealed class TopText(int width, int height, bool hasColours)
         double commands = overview.Nodes.Sum(node => node.Usage?.Samples.LastOrDefault()?.CommandsPerSecond ?? 0);
         Add($"{commands:N0} commands/s, {overview.Shards.Sum(shard => shard.Keys):N0} keys, "
             + $"{overview.Nodes.Sum(node => node.Usage?.Clients):N0} clients, {overview.Moving} shards moving; via {overview.Node}");
+        var spare = overview.Nodes.Where(node => node is { MayStop: true, Status: not "unreachable" }).Select(node => node.Name);
+        if (overview.Meta is not null) Add(StatusText.MayStop(spare));
         if (overview.Move is { } move) Add(move.ToString(), Yellow);
         Table([["node", "status", "leads", "cmd/s", "p99", "memory", "disk", "cmd/s in 40 s"], .. overview.Nodes.Select(RowOf)]);
         if (overview.Alarms.Length > 0) Add("");
@@ -61,7 +63,8 @@ internal sealed class TopText(int width, int height, bool hasColours)
     [
         $"{shard.Shard}", shard.Leader ?? "none", $"{shard.OperationsPerSecond:N0}", $"{shard.Keys:N0}", Size(shard.Bytes),
         $"{shard.Replicas.Max(replica => replica.LagRecords):N0}",
-        string.Join(", ", shard.Replicas.Where(one => one.State is "down" or "behind").Select(one => $"{one.Node} {one.State}")),
+        string.Join(", ", shard.Replicas.Where(one => one.State is "down" or "behind" or "full")
+            .Select(one => $"{one.Node} {one.State}")),
     ];
 
     private static string Size(long? bytes) => bytes switch

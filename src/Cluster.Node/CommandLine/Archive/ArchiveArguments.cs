@@ -20,7 +20,8 @@ internal sealed class ArchiveArguments
     };
     private readonly Option<Guid?> _cluster = new("--cluster")
     {
-        Description = "Cluster id, if the location holds archives of several clusters.",
+        Description = "Cluster id, if the location holds archives of several clusters. "
+            + "After a restore, the default is the one that has replaced the others.",
         HelpName = "ID",
     };
     private readonly Option<long?> _generation = new("--generation")
@@ -53,7 +54,7 @@ internal sealed class ArchiveArguments
     /// <summary>Runs a restore action. Unless a generation is given, it uses the one that was current at the target time.</summary>
     public Task<int> RestoreAsync(
         ParseResult parsed, RestoreRequest request, string interrupted, CancellationToken cancellation,
-        Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, cancellation, async (archive, token) =>
+        Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, false, cancellation, async (archive, token) =>
     {
         var root = request.Time is { } time
             ? await RestoreGeneration.AtAsync(
@@ -67,28 +68,37 @@ internal sealed class ArchiveArguments
         }
 
         return await action(archive with { Root = root }, token).ConfigureAwait(false);
-    });
+    }, request.Time);
 
     /// <param name="parsed">The command line.</param>
     /// <param name="interrupted">Describes the state after an interruption.</param>
     /// <param name="mayBeSeveral">If no archive is selected, runs the action for each one at the location.</param>
     /// <param name="cancellation">The caller's token.</param>
     /// <param name="action">Returns an exit code. The highest is returned.</param>
+    /// <param name="time">The target of a restore, in µs since 1970.</param>
     public async Task<int> RunAsync(
         ParseResult parsed, string interrupted, bool mayBeSeveral, CancellationToken cancellation,
-        Func<OpenArchive, CancellationToken, Task<int>> action)
+        Func<OpenArchive, CancellationToken, Task<int>> action, long? time = null)
     {
         var errors = parsed.InvocationConfiguration.Error;
         using var signals = new StopSignals(cancellation);
         try
         {
             var address = StoreAddress.Parse(parsed.GetValue(_from)!);
+            if (address.Doubt is { } doubt) await errors.WriteLineAsync($"cluster: --from {doubt}").ConfigureAwait(false);
             var identities = Identities(parsed.GetValue(_identity)!);
             var store = address.OpenForReading(Retries);
             await using (store.ConfigureAwait(false))
             {
                 var roots = await ArchiveRoots.FindAsync(store, address.Prefix, signals.Token).ConfigureAwait(false);
                 var (cluster, generation) = (parsed.GetValue(_cluster), parsed.GetValue(_generation));
+                var fitting = roots.Where(root => generation is null || root.Generation == generation);
+                if (cluster is null && !(mayBeSeveral && generation is null) && fitting.DistinctBy(root => root.Cluster).Count() > 1)
+                {
+                    var clusters = await ArchivedCluster.ReadAsync(store, roots, Retries, signals.Token).ConfigureAwait(false);
+                    cluster = Choose(clusters, time, address, errors);
+                }
+
                 var chosen = mayBeSeveral && roots.Count > 1 && cluster is null && generation is null
                     ? roots
                     : [ArchiveRoots.Choose(roots, address.Text, cluster, generation)];
@@ -129,6 +139,15 @@ internal sealed class ArchiveArguments
             await errors.WriteLineAsync($"cluster: {e.Message.ReplaceLineEndings(" ")}").ConfigureAwait(false);
             return ExitCode.Failed;
         }
+    }
+
+    private static Guid Choose(List<ArchivedCluster> all, long? time, StoreAddress address, TextWriter errors)
+    {
+        var chosen = ArchivedCluster.Choose(all, time is { } micros ? DateTimeOffset.UnixEpoch.AddMicroseconds(micros) : null)
+            ?? throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", address.Text,
+                $"several clusters are archived there; select one with --cluster: {string.Join(", ", all)}");
+        errors.WriteLine($"cluster: using cluster {chosen}; --cluster selects {string.Join(" or ", all.Where(other => other != chosen))}");
+        return chosen.Id;
     }
 
     private static List<AgeIdentity> Identities(string[] files)

@@ -150,7 +150,7 @@ internal static class ArchiveRestoreVerb
             $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in "
             + $"{took.TotalSeconds:F1} s"));
         text.WriteLine($"{folder} is the first node of a new cluster, {report.Cluster.Cluster}");
-        text.Write($"start it with `cluster node --data {folder}`; nodes that join will replicate from it");
+        text.Write($"start it with `cluster node --data {ShellWord.Of(folder)}`; nodes that join will replicate from it");
         return text.ToString();
     }
 

@@ -54,17 +54,19 @@ internal static class ArchiveRetentionVerb
             }
 
             var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(json)) output.WriteLine(Json(plan, only));
-            else Write(plan, only, output);
+            if (parsed.GetValue(json)) output.WriteLine(Json(plan, archive.Root.Cluster, only));
+            else Write(plan, archive.Root.Cluster, only, output);
             return ExitCode.Ok;
         }));
         return command;
     }
 
-    private static void Write(RetentionPlan plan, bool dryRun, TextWriter output)
+    private static void Write(RetentionPlan plan, Guid own, bool dryRun, TextWriter output)
     {
         foreach (var value in plan.Deletions) output.WriteLine($"{(dryRun ? "would delete" : "deleted")} {value.Name}");
-        foreach (var root in plan.Generations) output.WriteLine($"{(dryRun ? "would delete" : "deleted")} generation {root.Generation}");
+        foreach (var root in plan.Generations)
+            output.WriteLine($"{(dryRun ? "would delete" : "deleted")} generation {root.Generation}"
+                + (root.Cluster == own ? "" : $" of the replaced cluster {root.Cluster}"));
         foreach (var shard in plan.Shards)
             output.WriteLine(shard.Oldest is { } oldest
                 ? $"{ArchiveNames.Shard(shard.Shard)}: {shard.Snapshots} snapshots kept, the oldest at record {oldest.Ranges[0].Last}"
@@ -72,11 +74,12 @@ internal static class ArchiveRetentionVerb
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{plan.Deletions.Count} objects, {plan.Bytes >> 20} MiB"));
     }
 
-    private static string Json(RetentionPlan plan, bool dryRun) => ApiJson.Indented(new
+    private static string Json(RetentionPlan plan, Guid own, bool dryRun) => ApiJson.Indented(new
     {
         dryRun,
         bytes = plan.Bytes,
-        deletedGenerations = plan.Generations.Select(root => root.Generation),
+        deletedGenerations = plan.Generations.Where(root => root.Cluster == own).Select(root => root.Generation),
+        deletedClusters = plan.Generations.Select(root => root.Cluster).Except([own]),
         deleted = plan.Deletions.Select(value => value.Name),
     });
 }

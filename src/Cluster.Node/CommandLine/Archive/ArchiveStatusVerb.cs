@@ -33,6 +33,7 @@ internal static class ArchiveStatusVerb
                 if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(status));
                 else Write(status, output);
                 if (!order) return status.Nodes.All(node => node.State == "archiving") ? ExitCode.Ok : ExitCode.Failed;
+                if (status.Warning is { } warning) parsed.InvocationConfiguration.Error.WriteLine($"warning: {warning}");
                 if (!IsEveryShardReady(status))
                     return Fail("not every shard gets a snapshot: archiving is off or fails, or a shard has no reachable leader");
                 if (!parsed.GetValue(json))

@@ -6,7 +6,7 @@ namespace Cluster.Node.Http;
 
 /// <summary>The /api/archive document.</summary>
 /// <param name="ShardCount">Without the meta shard.</param>
-internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? ShardCount = null)
+internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? ShardCount = null, string? Warning = null)
 {
     /// <summary>The state of a node that does not answer. Its row has no other fields.</summary>
     public const string Silent = "silent";

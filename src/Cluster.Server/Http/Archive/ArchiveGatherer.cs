@@ -1,3 +1,6 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 
@@ -14,6 +17,7 @@ internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
 
     public async Task ReplyAsync(HttpContext context, bool order)
     {
+        string? warning = order && !context.IsLocalView() ? await CommitOrderAsync().ConfigureAwait(false) : null;
         if (order) resp.Backend?.Archive?.WantSnapshots();
         var own = ArchiveDocument.RowOf(resp.NodeName, resp.Backend?.Archive);
         var (topology, (method, path)) = (resp.Topology.Current, RouteOf(order));
@@ -22,6 +26,19 @@ internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
             var answer = await peers.AskAsync<ArchiveDocument>(node, method, path + "?view=local", Patience).ConfigureAwait(false);
             return answer?.Nodes.FirstOrDefault() ?? new ArchiveDocument.NodeRow(node.Name, ArchiveDocument.Silent);
         })).ConfigureAwait(false);
-        await context.ReplyJsonAsync(new ArchiveDocument([own, .. others], topology.Shards.Length)).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new ArchiveDocument([own, .. others], topology.Shards.Length, warning)).ConfigureAwait(false);
+    }
+
+    /// <summary>So that it outlasts the present leaders. They get it directly too, and need no meta shard. Returns a warning.</summary>
+    private async Task<string?> CommitOrderAsync()
+    {
+        if (resp.Backend is not { Archive: not null } backend || resp.Topology.Level < FeatureLevels.ClusterState) return null;
+        var batch = CommandBatch.Rent();
+        AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
+        var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);
+        await ((Task)sending).WaitAsync(PeerClient.BusyPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return sending.IsCompleted && (await sending.ConfigureAwait(false)).Error is null
+            ? null
+            : "the meta shard has not confirmed the order, so a change of leader can lose it";
     }
 }

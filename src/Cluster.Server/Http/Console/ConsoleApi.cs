@@ -26,6 +26,7 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
     public HttpRoute[] Routes()
     {
         var (commands, keys) = (new CommandEndpoint(resp), new KeyBrowser(resp));
+        var drains = new DrainEndpoint(resp, health, commands);
         var large = new LargeKeyGatherer(resp, peers, shard => Shards?.StoreOf(shard));
         return
         [
@@ -40,8 +41,9 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Get, "/api/archive/changes", Replying(request => Archive.ChangesAsync(request)), Right.Keys),
             new(Get, "/api/archive/value", Replying(request => Archive.ValueAsync(request)), Right.Keys),
             new(Post, "/api/archive/restore-key", Replying(request => Archive.RestoreAsync(request)), Right.Keys) { IsAudited = true },
-            new(Post, "/api/drain", Order(request => ["DRAIN", request.Text("node")]), Right.Admin),
-            new(Delete, "/api/drain", Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
+            new(Get, DrainEndpoint.Path, Replying(drains.PreviewAsync), Right.View),
+            new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
+            new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
             new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
         ];
 
@@ -59,7 +61,10 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             resp, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
             .ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
-        return OverviewDocument.Of(resp.NodeName, await topology.ConfigureAwait(false), reports.ToDictionary(report => report.Node))
+        var answers = reports.ToDictionary(report => report.Node, report => report.Findings ?? NodeFindings.OfOlder(report.Alarms));
+        var gathered = await topology.ConfigureAwait(false);
+        var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
+        return OverviewDocument.Of(resp.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
             with { Archives = History is not null, Events = Recorder.Events.Recent };
     }
 }

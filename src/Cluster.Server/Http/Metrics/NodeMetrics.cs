@@ -12,6 +12,7 @@ internal static class NodeMetrics
     {
         to.Gauge("cluster_build_info", "Version of the program.").Sample("version", resp.Version, 1);
         to.Gauge("cluster_ready", "1 while /health/ready answers 200.").Sample(health.NotReadyBecause is null ? 1 : 0);
+        HealthMetrics.Write(to, resp, health);
         Clients(to, resp);
         Commands(to, resp.Clients.CountSinceStart());
         if (resp.Backend is { } backend)

@@ -36,7 +36,10 @@ internal static class ConsoleOperations
         "POST /api/archive/restore-key" => new(
             "restoreKey", "Give a key a past value", Of<CommandReply>(),
             Database, Key.Required(), Record, RecordShard, Flag("replace", "Also if it exists now.")),
-        "POST /api/drain" => new("drainNode", "Begin to empty a node", Of<CommandReply>(), NodeName),
+        "GET /api/drain" => new("previewDrain", "What a drain of a node would cost", Of<DrainCost>(), NodeName),
+        "POST /api/drain" => new(
+            "drainNode", "Begin to empty a node", Of<CommandReply>(), NodeName,
+            Flag("keep-copies", "Refuse if a shard would lose a copy.")),
         "DELETE /api/drain" => new("endDrain", "Let a node serve again", Of<CommandReply>(), NodeName),
         "POST /api/transfer" => new(
             "transferShard", "Make a node the leader of a shard", Of<CommandReply>(), Number("shard", "The shard.").Required(), NodeName),

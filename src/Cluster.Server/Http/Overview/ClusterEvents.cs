@@ -31,7 +31,7 @@ internal sealed class ClusterEvents
             from shard in view.Serving
             from change in ChangesOf(shard, view)
             group shard.Shard by change into same
-            select (same.Key.Kind, NodeAlarms.OfShards(same.Key.Text, same)[0]);
+            select (same.Key.Kind, ShardList.Before(same.Key.Text, same)!);
         foreach (var (kind, text) in ofNodes.Concat(ofShards).Concat(ChangesOf(view)))
             Recent = [new(now, kind, text), .. Recent.Take(KeptMax - 1)];
     }

@@ -1,7 +1,8 @@
 namespace Cluster.Node.Http;
 
 /// <summary>What one node contributes to the overview.</summary>
-internal sealed record NodeOverview(Guid Node, string[] Alarms, NodeUsage? Usage, NodeOverview.ReplicaUsage[] Replicas)
+internal sealed record NodeOverview(
+    Guid Node, string[] Alarms, NodeUsage? Usage, NodeOverview.ReplicaUsage[] Replicas, NodeFindings? Findings = null)
 {
     /// <param name="Lags">Records by node. Only a leader has them.</param>
     public sealed record ReplicaUsage(int Shard, long Keys, long? Bytes, double OperationsPerSecond, Dictionary<Guid, long> Lags);

@@ -50,7 +50,7 @@ internal sealed class NodeRecorder(RespServices resp)
     }
 
     /// <param name="seconds">How far back the samples go. The newest one is always there.</param>
-    public NodeOverview Report(string[] alarms, long? diskFreeBytes, long seconds)
+    public NodeOverview Report(NodeFindings findings, long? diskFreeBytes, long seconds)
     {
         lock (_lock)
         {
@@ -65,7 +65,7 @@ internal sealed class NodeRecorder(RespServices resp)
             long uptime = (long)(DateTimeOffset.UtcNow - resp.StartedAt).TotalSeconds;
             var usage = new NodeUsage(
                 resp.Version, uptime, resp.Clients.Count, MemoryBudget.OfProcess.Plan.Bytes, diskFreeBytes, [.. samples]);
-            return new(resp.NodeId, alarms, usage, [.. replicas]);
+            return new(resp.NodeId, findings.Texts(), usage, [.. replicas], findings);
         }
     }
 

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
 
 namespace Cluster.Node.Http;
 
@@ -13,78 +11,55 @@ namespace Cluster.Node.Http;
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
-    MoveProgress? Move = null, string[]? Advice = null)
+    MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
-    public sealed record NodeRow(string Name, string Status, string Duty, string Resp, int Replicas, int Leads, NodeUsage? Usage);
+    public sealed record NodeRow(
+        string Name, string Status, string Duty, string Resp, int Replicas, int Leads, NodeUsage? Usage,
+        bool? MayStop = null, string? NeededBecause = null);
 
     /// <param name="Leader">Null unless it answers and has a majority.</param>
     /// <param name="Spare">How many more of its voters may fail; -1 without a leader.</param>
     public sealed record ShardRow(
         int Shard, string? Leader, int Spare, long? Keys, long? Bytes, double OperationsPerSecond, ReplicaRow[] Replicas);
 
-    /// <param name="State">leader, follower, behind, down, or waiting for a leader.</param>
+    /// <param name="State">leader, follower, behind, full, down, or waiting for a leader.</param>
     public sealed record ReplicaRow(string Node, string State, bool Votes, long? LagRecords);
 
     /// <param name="reports">Those of the nodes that have answered.</param>
-    public static OverviewDocument Of(string self, TopologyView topology, IReadOnlyDictionary<Guid, NodeOverview> reports)
+    public static OverviewDocument Of(
+        string self, ClusterHealth health, TopologyView topology, IEnumerable<NodeFindings> answers,
+        IReadOnlyDictionary<Guid, NodeOverview> reports)
     {
-        topology = topology with { Shards = [.. topology.Shards.Select(shard => IsLed(shard) ? shard : shard with { Leader = null })] };
         var replicas = reports.Values.SelectMany(report => report.Replicas).ToLookup(replica => replica.Shard);
-        var status = ClusterStatus.Of(
-            topology, reports.ToDictionary(report => report.Key, report => report.Value.Alarms),
-            shard => replicas[shard].Sum(replica => replica.OperationsPerSecond));
-        ShardRow[] shards = [.. topology.Serving.Select(shard => RowOf(shard, topology, [.. replicas[shard.Shard]]))];
-        var nodes = topology.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal).Zip(status.Nodes, (node, row) => new NodeRow(
-            row.Name, row.Status,
-            TopologyCommands.DutyText(topology.Placement.Nodes.FirstOrDefault(one => one.Node == node.Id)?.Duty ?? NodeDuty.Serving),
-            row.Resp, row.Replicas, row.Leads, reports.GetValueOrDefault(node.Id)?.Usage));
-        int spare = shards.Min(shard => (int?)shard.Spare) ?? -1;
-        string health = shards is [] ? "starting" : spare < 0 ? "unavailable" : status.Alarms is [] ? "healthy" : "degraded";
+        var status = ClusterStatus.Of(health, topology, answers, shard => replicas[shard].Sum(replica => replica.OperationsPerSecond));
+        var nodes = health.Nodes.Zip(status.Nodes, (node, row) => new NodeRow(
+            row.Name, row.Status, row.Duty!, row.Resp, row.Replicas, row.Leads, reports.GetValueOrDefault(node.Id)?.Usage,
+            row.MayStop, row.NeededBecause));
+        var verdict = status.Verdict!;
         return new(
-            self, health, SummaryOf(shards, spare, topology.Nodes.Length), spare, Archives: false, topology.Placement.Moving,
-            [.. nodes], shards, [.. status.Alarms.Select(Alarm.Of)], Events: [], status.Move, status.Advice);
+            self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
+            [.. health.Serving.Select(shard => RowOf(shard, [.. replicas[shard.Shard]]))], verdict.Alarms, Events: [], status.Move,
+            status.Advice, Meta: health.Meta is { } meta ? RowOf(meta, []) : null);
     }
 
-    private static string SummaryOf(ShardRow[] shards, int spare, int nodes) => spare switch
+    private static ShardRow RowOf(ShardFacts shard, NodeOverview.ReplicaUsage[] reported)
     {
-        _ when shards is [] => "This node has not joined a cluster yet.",
-        < 0 => $"No leader with a majority is in reach for {shards.Count(shard => shard.Leader is null)} of {shards.Length} shards.",
-        0 when nodes == 1 => "One node holds the only copy. It takes three to survive a failure.",
-        0 => "Every shard serves, but one more failure can stop that.",
-        1 => "Every shard serves, and can take the failure of one more node.",
-        _ => $"Every shard serves, and can take the failure of {spare} more nodes.",
-    };
-
-    /// <summary>An idle leader does not notice that its followers are gone.</summary>
-    private static bool IsLed(ShardView shard) =>
-        shard.Replicas.Any(replica => replica.Node == shard.Leader && replica.State == ShardState.Leading)
-        && VotersAboveMajority(shard, state => state is ShardState.Leading or ShardState.Replicating or ShardState.CatchingUp) >= 0;
-
-    private static int VotersAboveMajority(ShardView shard, Func<ShardState, bool> counts)
-    {
-        var voters = shard.Replicas.Where(replica => replica.Role != ShardRole.Learner).ToList();
-        return voters.Count(voter => counts(voter.State)) - (voters.Count / 2 + 1);
-    }
-
-    private static ShardRow RowOf(ShardView shard, TopologyView topology, NodeOverview.ReplicaUsage[] reported)
-    {
-        var best = reported.MaxBy(replica => replica.Lags.Count);
+        var (best, leader) = (reported.MaxBy(replica => replica.Lags.Count), shard.Leader);
         var replicas = shard.Replicas.Select(replica => new ReplicaRow(
-            topology.NameOf(replica.Node), StateOf(replica, shard.Leader), replica.Role != ShardRole.Learner,
-            best is not null && best.Lags.TryGetValue(replica.Node, out long lag) ? lag : null));
-        int spare = VotersAboveMajority(shard, state => state is ShardState.Leading or ShardState.Replicating);
+            replica.Node.Name, StateOf(replica, leader), replica.Votes,
+            best is not null && best.Lags.TryGetValue(replica.Node.Id, out long lag) ? lag : null));
         return new(
-            shard.Shard, shard.Leader is { } leader ? topology.NameOf(leader) : null, shard.Leader is null ? -1 : Math.Max(0, spare),
-            best?.Keys, best?.Bytes, reported.Sum(replica => replica.OperationsPerSecond), [.. replicas]);
+            shard.Shard, leader?.Name, ClusterHealth.SpareOf(shard), best?.Keys, best?.Bytes,
+            reported.Sum(replica => replica.OperationsPerSecond), [.. replicas]);
     }
 
-    private static string StateOf(ReplicaStatus replica, Guid? leader) => replica.State switch
+    private static string StateOf(ReplicaFacts replica, NodeFacts? leader) => replica switch
     {
-        not (ShardState.Leading or ShardState.Replicating or ShardState.CatchingUp) => "down",
+        { Runs: false } or { Condition: ReplicaCondition.Stopping } => "down",
+        { IsFull: true } => "full",
         _ when leader is null => "waiting",
-        _ when replica.Node == leader => "leader",
-        ShardState.Replicating => "follower",
-        _ => "behind",
+        { IsInService: false } => "behind",
+        _ => replica.Node.Id == leader.Id ? "leader" : "follower",
     };
 }

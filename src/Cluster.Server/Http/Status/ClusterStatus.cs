@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Node.Resp;
 
 namespace Cluster.Node.Http;
 
@@ -7,42 +7,53 @@ namespace Cluster.Node.Http;
 /// <param name="Shards">Those that serve.</param>
 /// <param name="Move">The one under way.</param>
 /// <param name="Advice">What would help, with its commands.</param>
+/// <param name="Verdict">An older release sends none.</param>
 internal sealed record ClusterStatus(
-    ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms, MoveProgress? Move = null, string[]? Advice = null)
+    ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms, MoveProgress? Move = null, string[]? Advice = null,
+    ClusterStatus.VerdictRow? Verdict = null)
 {
-    public sealed record NodeRow(string Name, string Status, string Resp, string Http, int Replicas, int Leads);
+    /// <param name="NeededBecause">Why it may not stop.</param>
+    public sealed record NodeRow(
+        string Name, string Status, string Resp, string Http, int Replicas, int Leads,
+        string? Duty = null, bool? MayStop = null, string? NeededBecause = null);
 
-    /// <param name="InService">Replicas that lead or replicate.</param>
+    /// <param name="InService">Replicas that would store a record.</param>
     public sealed record ShardRow(int Shard, string? Leader, long Term, long CommitLsn, int Replicas, int InService);
 
-    /// <param name="answers">The alarms of each node that has answered.</param>
+    /// <param name="Health">starting, healthy, degraded or unavailable.</param>
+    /// <param name="Alarms">The same ones, with their kinds and remedies.</param>
+    public sealed record VerdictRow(string Health, string Summary, int Spare, Alarm[] Alarms, ShardRow? Meta = null);
+
+    /// <param name="answers">Of each node that has answered.</param>
     /// <param name="operations">Per second, by shard.</param>
-    public static ClusterStatus Of(TopologyView topology, IReadOnlyDictionary<Guid, string[]> answers, Func<int, double>? operations = null)
+    public static ClusterStatus Of(
+        ClusterHealth health, TopologyView topology, IEnumerable<NodeFindings> answers, Func<int, double>? operations = null)
     {
-        var nodes = topology.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal).ToArray();
-        ShardRow[] shards = [.. topology.Serving.Select(shard => RowOf(shard, topology))];
-        var degraded = shards.Where(shard => shard.Leader is not null && shard.InService < shard.Replicas);
-        // A move waits for each of its children. Before a child's first election, no leader is no fault.
-        var needed = topology.Shards.Where(shard => shard is { Life: ShardLife.Serving } or { Life: ShardLife.Planned, Term: > 0 });
-        string[] alarms =
+        Alarm[] alarms =
         [
-            .. nodes.Where(node => !answers.ContainsKey(node.Id)).Select(node => $"{node.Name}: no answer at {node.Remote}"),
-            .. NodeAlarms.OfShards("no leader", needed.Where(shard => shard.Leader is null).Select(shard => shard.Shard)),
-            .. NodeAlarms.OfShards("not every replica is in service", degraded.Select(shard => shard.Shard)),
-            .. answers.Values.SelectMany(lines => lines).Order(StringComparer.Ordinal),
+            .. ClusterAlarms.Of(health, topology),
+            .. answers.SelectMany(answer => answer.Alarms).OrderBy(alarm => alarm.Text, StringComparer.Ordinal),
         ];
+        var verdict = new VerdictRow(
+            ApiJson.NameOf(health.StateWith(alarms is not [])), health.Summary, health.Spare, alarms,
+            health.Meta is { } meta ? RowOf(meta) : null);
         return new ClusterStatus(
-            [.. nodes.Select(node => RowOf(node, topology, answers.ContainsKey(node.Id)))], shards, alarms,
-            topology.Move is { Children.IsEmpty: false } move ? move : null,
-            ReshardAdvice.Of(topology, operations ?? (static _ => 0)) is [_, ..] advice ? advice : null);
+            [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health))], [.. health.Serving.Select(RowOf)],
+            [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move : null,
+            ReshardAdvice.Of(topology, operations ?? (static _ => 0)) is [_, ..] advice ? advice : null, verdict);
     }
 
-    private static NodeRow RowOf(NodeView node, TopologyView topology, bool answers) => new(
-        node.Name, answers ? node.Status.ToString().ToLowerInvariant() : "unreachable", node.Resp, node.Http,
-        topology.Serving.Count(shard => shard.Replicas.Any(replica => replica.Node == node.Id)),
-        topology.Serving.Count(shard => shard.Leader == node.Id));
+    /// <param name="view">Null if it has joined just now.</param>
+    private static NodeRow RowOf(NodeFacts node, NodeView? view, ClusterHealth health)
+    {
+        var status = node.IsReached ? view?.Status ?? NodeStatus.Joining : node.IsBehindCut ? NodeStatus.Up : NodeStatus.Unreachable;
+        string? need = health.WhyNotStop(node.Id);
+        return new(
+            node.Name, ApiJson.NameOf(status), view?.Resp ?? "", view?.Http ?? "",
+            health.Serving.Count(shard => shard.On(node.Id) is not null),
+            health.Serving.Count(shard => shard.Leader?.Id == node.Id), TopologyCommands.DutyText(node.Duty), need is null, need);
+    }
 
-    private static ShardRow RowOf(ShardView shard, TopologyView topology) => new(
-        shard.Shard, shard.Leader is { } leader ? topology.NameOf(leader) : null, shard.Term, shard.CommitLsn, shard.Replicas.Length,
-        shard.Replicas.Count(replica => replica.State is ShardState.Leading or ShardState.Replicating));
+    private static ShardRow RowOf(ShardFacts shard) => new(
+        shard.Shard, shard.Leader?.Name, shard.Term, shard.CommitLsn, shard.Replicas.Length, shard.Replicas.Count(one => one.IsInService));
 }

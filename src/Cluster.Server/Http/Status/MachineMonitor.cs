@@ -10,18 +10,23 @@ internal sealed class MachineMonitor(
 {
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(7);
 
-    public IEnumerable<string> Alarms
+    public IEnumerable<Alarm> AlarmsOf(string node)
     {
-        get
-        {
-            if (storage.Environment.Space?.Shortage is not null) yield return "the disk is nearly full";
-            if (memory.Alarm is { } shortage) yield return shortage;
-            if (clocks.Verdict != ClockVerdict.Trusted) yield return "the wall clock disagrees with the other nodes";
-            if (certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
-                yield return $"the certificate is not valid after {end:u}";
-            if (certificate is { IsUntrusted: true } && topology.Current.Nodes.Length > 1)
-                yield return "it does not trust the authority of its own certificate";
-        }
+        if (storage.Environment.Space?.Shortage is not null)
+            yield return Alarm.Of(AlarmKind.DiskFull, "the disk is nearly full",
+                $"Free some space for {storage.Folder} on {node}, or enlarge that disk, until `cluster.free-bytes-high` is free.");
+        if (memory.Alarm is { } shortage)
+            yield return Alarm.Of(AlarmKind.Memory, shortage,
+                $"Delete keys, or restart {node} with more memory and a higher `cluster.memory-limit`.");
+        if (clocks.Verdict != ClockVerdict.Trusted)
+            yield return Alarm.Of(AlarmKind.Clock, "the wall clock disagrees with the other nodes",
+                $"Set the clock of {node}. If it is right, start the other nodes and set theirs: a majority must agree.");
+        if (certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
+            yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid after {end:u}",
+                $"Replace the file of `cluster.tls.certificate` on {node}, which reloads it.");
+        if (certificate is { IsUntrusted: true } && topology.Current.Nodes.Length > 1)
+            yield return Alarm.Of(AlarmKind.CertificateUntrusted, "it does not trust the authority of its own certificate",
+                $"Replace the certificate of {node}, or restart all nodes with its authority in `SSL_CERT_FILE`.");
     }
 
     public void WriteMetrics(MetricWriter to)

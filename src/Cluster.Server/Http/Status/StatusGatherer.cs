@@ -11,13 +11,14 @@ internal sealed class StatusGatherer(
     public const string Path = "/api/status";
 
     /// <param name="Operations">Per second, for each shard that is busy here.</param>
-    private sealed record LocalView(Guid Node, string[] Alarms, Dictionary<int, double>? Operations = null);
+    private sealed record LocalView(Guid Node, string[] Alarms, Dictionary<int, double>? Operations = null, NodeFindings? Findings = null);
 
     public static string OlderRelease(NodeView node) => $"{node.Name}: it runs an older release, which reports no alarms";
 
     public async Task GetAsync(HttpContext context)
     {
-        var own = new LocalView(resp.NodeId, NodeAlarms.Of(resp, health), recorder.Operations() is { Count: > 0 } busy ? busy : null);
+        var findings = NodeAlarms.Of(resp, health);
+        var own = new LocalView(resp.NodeId, findings.Texts(), recorder.Operations() is { Count: > 0 } busy ? busy : null, findings);
         object document = context.IsLocalView() ? own : await GatherAsync(own).ConfigureAwait(false);
         await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
     }
@@ -27,8 +28,10 @@ internal sealed class StatusGatherer(
         var nodes = resp.Topology.Current.Nodes;
         var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
         var views = others.OfType<LocalView>().Append(own).ToList();
+        var answers = views.ToDictionary(view => view.Node, view => view.Findings ?? NodeFindings.OfOlder(view.Alarms));
+        var gathered = await topology.GatherAsync().ConfigureAwait(false);
         return ClusterStatus.Of(
-            await topology.GatherAsync().ConfigureAwait(false), views.ToDictionary(view => view.Node, view => view.Alarms),
+            health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting, gathered, answers.Values,
             shard => views.Sum(view => view.Operations?.GetValueOrDefault(shard) ?? 0));
     }
 

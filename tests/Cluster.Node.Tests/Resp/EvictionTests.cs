@@ -118,7 +118,7 @@ public sealed class EvictionTests() : NodeClients(new MemoryBudget(new MemoryPla
         await using var client = shards.Connect();
         var directory = shards.Backend.Directory;
         ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.PeerRequests };
-        await RunAsync(client, "CONFIG SET maxmemory 90000 maxmemory-policy allkeys-lru");
+        await RunAsync(client, "CONFIG SET maxmemory 90000 maxmemory-policy allkeys-random");
         foreach (var (database, share) in new[] { (1, 90_000), (0, 30_000) })
         {
             await RunAsync(client, [$"SELECT {database}", .. Enumerable.Range(0, 2000).Select(key => $"SET {key} value")]);

@@ -14,6 +14,11 @@ internal sealed class EvictionChecker(SimulatedWorld world)
 
     private readonly Dictionary<int, (int Space, int NameBytes, SeenChange Change)> _keys = [];
     private readonly Dictionary<(PageOwner Owner, uint), int> _pageBytes = [];
+    private long _peakBytes;
+
+    private bool GoesByAge => world.DataShards > 1 && world.Settings.Limit.Policy is { IsVolatile: false, Order: not EvictionOrder.Random };
+
+    private long OthersPeakBytes => world.Shards.Sum(shard => shard.Checker.Evictions._peakBytes) - _peakBytes;
 
     /// <summary>Returns whether the record can be an eviction. It precedes <see cref="Apply"/>.</summary>
     public bool Check(SeenRecord record)
@@ -26,6 +31,9 @@ internal sealed class EvictionChecker(SimulatedWorld world)
             world.Fail($"record {record.Lsn} evicts key {change.Key}, which does not exist");
         // What other shards cannot evict may take this one's share.
         long share = limit.Policy.IsVolatile && world.DataShards > 1 ? 0 : limit.Bytes / world.DataShards - ShardShares.EmptyShardBytes;
+        // So may their warmer keys, of which the leader can have an old size.
+        if (GoesByAge)
+            share = Math.Min(share, limit.Bytes - world.DataShards * ShardShares.EmptyShardBytes - OthersPeakBytes);
         long expiresAt = stored.Change.ExpiresAt, live = LiveBytesAt(record.Previous);
         bool isSpared = limit.Policy.IsVolatile && (expiresAt == 0 || KeyTags.HasFieldExpiry(stored.Change.Tag));
         if (isSpared || live < share * 9 / 10)
@@ -56,6 +64,9 @@ internal sealed class EvictionChecker(SimulatedWorld world)
             if (page.Value is not null)
                 _pageBytes.Add((page.Owner, page.Number), OverheadBytes + PageKey.Bytes + page.Value.Length);
         }
+
+        if (GoesByAge)
+            _peakBytes = Math.Max(_peakBytes, LiveBytesAt(record));
     }
 
     private void Store(int space, int nameBytes, SeenChange change)

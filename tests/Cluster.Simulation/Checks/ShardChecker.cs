@@ -29,6 +29,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
     private readonly FieldChecker _fields = new(world);
     private readonly WriteChecker _writes = new(world, shard.Id < world.DataShards ? 0 : (shard.Id + 1L) << WatchToken.TagShift);
 
+    public EvictionChecker Evictions => _evictions;
+
     public RecordPath Committed { get; } = new(shard.Records.Root);
 
     public RestChecker Rests => field ??= new RestChecker(world, Committed, _leaders);

@@ -1,6 +1,7 @@
 using Cluster.Actors.PubSub;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -9,10 +10,14 @@ namespace Cluster.Actors.Shards;
 /// It posts itself to get that turn. Nothing of its state outlives a leadership.
 /// </summary>
 internal sealed class Evictor(
-    ReplicaContext context, ShardDirectory directory, WatchedKeys watched, ShardEvents events, WriteThrottle throttle) : IShardEvent
+    ReplicaContext context, ShardDirectory directory, WatchedKeys watched, ShardEvents events, WriteThrottle throttle, HybridClock clock)
+    : IShardEvent
 {
     /// <summary>The growth of other shards lowers this one's share.</summary>
     private const long PauseMicros = 100_000;
+
+    /// <summary>A shard that does not evict samples its keys this often, because they grow colder.</summary>
+    private const long SampleMicros = 1_000_000;
 
     private const int KeysPerRound = 512;
 
@@ -25,7 +30,7 @@ internal sealed class Evictor(
     private readonly ShardStore _store = context.Store;
     private readonly ShardShares _shares = directory.Shares;
     private readonly KeyMemory _ownNode = new(context.Store.Memory.Plan.KeyBytesMax, shard => directory[shard].HasLocalReplica);
-    private readonly VictimPool _pool = new(context.Store);
+    private readonly VictimPool _pool = new(context.Store, context.Cell, clock);
     private readonly Dictionary<ValueLocation, SampledKey> _cold = [];
     private readonly byte[] _key = new byte[1024];
     private readonly byte[] _head = new byte[PageRange.HeadBytes];
@@ -42,6 +47,14 @@ internal sealed class Evictor(
     /// <summary>A lowered bound leaves a large excess. Writes go on while that falls.</summary>
     private long _lowestExcess;
 
+    /// <summary>How far the data of all shards is above the bound, and the least of that since the bound was set.</summary>
+    private long _overshoot, _lowestOvershoot;
+
+    /// <summary>Until then some shard is taken to grow at the bound, so this one may have to evict for it at any moment.</summary>
+    private long _alertUntil;
+
+    private long _samplesAt;
+
     private long _excessBytes;
     private long _excessEntries;
 
@@ -54,7 +67,7 @@ internal sealed class Evictor(
     public void Begin()
     {
         _pool.Clear();
-        (_lastEviction, _advances) = (Lsn.None, false);
+        (_lastEviction, _advances, _lowestOvershoot, _samplesAt) = (Lsn.None, false, long.MaxValue, 0);
         (_limit, _reading, _nextAt, _lowestExcess, throttle.AwaitsEviction) = (_shares.Limit, null, 0, long.MaxValue, false);
     }
 
@@ -63,8 +76,9 @@ internal sealed class Evictor(
     {
         if (!ReferenceEquals(_limit, _shares.Limit)) Begin();
         if (!_limit.Policy.Evicts || context.Shard == ShardId.Meta || (now < _nextAt && _reviewed == _store.CommitLsn)) return;
+        if (now >= _samplesAt && directory.Map.Serving.Length > 1) Sample(now);
         Measure();
-        (_reviewed, _nextAt) = (_store.CommitLsn, now + (HasExcess ? PauseMicros / 10 : PauseMicros));
+        (_reviewed, _nextAt) = (_store.CommitLsn, now + (HasExcess || now < _alertUntil ? PauseMicros / 10 : PauseMicros));
         Pace();
         if (!HasExcess || _isPosted || _reading is not null) return;
         _isPosted = true;
@@ -115,10 +129,22 @@ internal sealed class Evictor(
         return HasExcess;
     }
 
+    /// <summary>Only for the grades. By the time that victims are needed, other keys may be worse than these.</summary>
+    private void Sample(long now)
+    {
+        _pool.BeginRound();
+        if (_pool.TrySample(_limit.Policy)) _samplesAt = now + SampleMicros;
+        _pool.Clear();
+    }
+
     private void Measure()
     {
         context.Cell.LocalSize = ShardSize.Of(_store, _store.Meter.Measure().Kept);
-        _excessBytes = _shares.ExcessBytes(context.Shard, _limit);
+        long overshoot = _limit.Bytes > 0 ? _shares.LiveBytes - _limit.Bytes : 0;
+        long slack = Math.Max(_limit.Bytes / LeadDivisor / 2, LeadBytesMin);
+        if (overshoot > -slack && overshoot != _overshoot) _alertUntil = context.Clock.Now + SampleMicros;
+        (_overshoot, _lowestOvershoot) = (overshoot, Math.Clamp(overshoot, 0, _lowestOvershoot));
+        _excessBytes = _shares.ExcessBytes(context.Shard, _limit, _lowestOvershoot + slack);
         _excessEntries = _shares.ExcessEntries(context.Shard, _limit.Policy, _ownNode);
         foreach (var node in _shares.Nodes)
             _excessEntries = Math.Max(_excessEntries, _shares.ExcessEntries(context.Shard, _limit.Policy, node));

@@ -14,6 +14,8 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <summary>About what the directory of an empty shard takes.</summary>
     public const int EmptyShardBytes = 512;
 
+    private const int SlackPercent = 2;
+
     public event Action? LimitChanged;
 
     public DataLimit Limit
@@ -37,21 +39,20 @@ internal sealed class ShardShares(ShardDirectory directory)
     public bool IsFull => Limit is { Bytes: > 0 } limit && PinnedBytes(limit.Policy) > limit.Bytes;
 
     /// <summary>The highest size to which the largest can be cut so that all fit. The maximum if they fit as they are.</summary>
-    public static long LevelOf(ReadOnlySpan<long> sizes, long room)
+    /// <param name="floors">What each keeps in any case, or empty.</param>
+    public static long LevelOf(ReadOnlySpan<long> sizes, long room, ReadOnlySpan<long> floors = default)
     {
-        for (long level = 0; ;)
+        long fitting = 0, tooHigh = 0;
+        foreach (long size in sizes) tooHigh += size;
+        if (tooHigh <= Math.Max(0, room)) return long.MaxValue;
+        while (tooHigh - fitting > 1)
         {
-            long rest = room, above = 0;
-            foreach (long size in sizes)
-            {
-                if (size > level) above++;
-                else rest -= size;
-            }
-
-            if (above == 0) return long.MaxValue;
-            if (rest / above <= level) return level;
-            level = rest / above;
+            long level = (fitting + tooHigh) / 2, kept = 0;
+            for (int i = 0; i < sizes.Length; i++) kept += Math.Min(sizes[i], floors.IsEmpty ? level : Math.Max(level, floors[i]));
+            (kept <= room ? ref fitting : ref tooHigh) = level;
         }
+
+        return fitting;
     }
 
     /// <summary>What the policy cannot evict.</summary>
@@ -65,7 +66,8 @@ internal sealed class ShardShares(ShardDirectory directory)
     }
 
     /// <summary>The bytes that this shard must evict.</summary>
-    public long ExcessBytes(int own, DataLimit limit)
+    /// <param name="slack">How far the data may exceed the bound while colder shards are to evict.</param>
+    public long ExcessBytes(int own, DataLimit limit, long slack)
     {
         if (limit.Bytes == 0) return 0;
         var map = directory.Map;
@@ -79,7 +81,7 @@ internal sealed class ShardShares(ShardDirectory directory)
             room -= EmptyShardBytes + size.Bytes - evictable[shard];
         }
 
-        return Math.Max(0, evictable[own] - LevelOf(evictable, room));
+        return ExcessOf(own, evictable, room, slack);
     }
 
     /// <summary>The directory entries that this shard must evict for that node.</summary>
@@ -89,7 +91,7 @@ internal sealed class ShardShares(ShardDirectory directory)
         var map = directory.Map;
         Span<long> evictable = stackalloc long[map.Shards.Length];
         evictable.Clear();
-        long room = node.BytesMax / 100 * KeyMemoryPercent / DataSize.EntryBytes;
+        long room = (node.BytesMax / 100 * KeyMemoryPercent - KeyBytesOfMoves(map, node)) / DataSize.EntryBytes;
         foreach (int shard in map.Serving)
         {
             var size = node.Holds(shard) ? directory[shard].Size : default;
@@ -97,6 +99,54 @@ internal sealed class ShardShares(ShardDirectory directory)
             room -= size.KeyBytes / DataSize.EntryBytes - evictable[shard];
         }
 
-        return Math.Max(0, evictable[own] - LevelOf(evictable, room));
+        return ExcessOf(own, evictable, room, slack: node.BytesMax / 100 * SlackPercent / DataSize.EntryBytes);
+    }
+
+    /// <summary>
+    /// Retired and planned shards cannot evict. A copy can fill the memory faster than clients do, so its whole size counts from the start.
+    /// </summary>
+    private long KeyBytesOfMoves(ShardMap map, KeyMemory node)
+    {
+        long retired = 0, copied = 0, parents = 0, children = 0;
+        foreach (int shard in map.Running)
+        {
+            if (map.Is(shard, ShardLife.Serving) || !node.Holds(shard)) continue;
+            if (map.Is(shard, ShardLife.Retired)) retired += directory[shard].Size.KeyBytes;
+            else (copied, children) = (copied + directory[shard].Size.KeyBytes, children + 1);
+        }
+
+        if (children == 0) return retired;
+        foreach (int parent in map.Parents) parents += directory[parent].Size.KeyBytes;
+        return retired + Math.Max(copied, parents * children / map.Children.Length);
+    }
+
+    /// <summary>
+    /// The warmest grades that fit stay. In the grade that fits only partly, the largest shards are cut to one level.
+    /// Grades can be old or unknown, and a colder shard can be slow. So beyond the slack, size alone decides.
+    /// </summary>
+    private long ExcessOf(int own, ReadOnlySpan<long> sizes, long room, long slack)
+    {
+        long level = LevelOf(sizes, room);
+        if (level == long.MaxValue) return 0;
+        for (int shard = 0; shard < sizes.Length; shard++)
+            if (sizes[shard] > 0 && !directory[shard].Coldness.IsKnown) return Math.Max(0, sizes[own] - level);
+
+        Span<long> staying = stackalloc long[sizes.Length], contending = stackalloc long[sizes.Length];
+        int fitting = 0;
+        for (int step = 128; step > 0; step /= 2)
+            if (MeasureUpTo(fitting + step, sizes, staying) <= room) fitting += step;
+        MeasureUpTo(fitting, sizes, staying);
+        MeasureUpTo(fitting + 1, sizes, contending);
+        long kept = Math.Min(contending[own], Math.Max(staying[own], LevelOf(contending, room, staying)));
+        return sizes[own] - Math.Min(kept, LevelOf(sizes, room + slack));
+    }
+
+    /// <summary>Returns the sum.</summary>
+    private long MeasureUpTo(int grade, ReadOnlySpan<long> sizes, Span<long> to)
+    {
+        long sum = 0;
+        for (int shard = 0; shard < sizes.Length; shard++)
+            sum += to[shard] = sizes[shard] == 0 ? 0 : directory[shard].Coldness.UpTo(grade, sizes[shard]);
+        return sum;
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -8,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// Chooses the keys to evict: the worst sixteenth of a sample. A sample is the next interval of the scan order in all databases, so every
 /// key is looked at equally often. Owned by the shard's actor.
 /// </summary>
-internal sealed class VictimPool(ShardStore store)
+internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock clock)
 {
     private const int SampleKeys = 512;
     private const int KeysPerVictim = 16;
@@ -36,22 +37,8 @@ internal sealed class VictimPool(ShardStore store)
     public bool IsUnchanged(in SampledKey key) =>
         store.Find(key.Hash).Location == key.Location && store.Directory.MarkOf(key.Hash) == key.Mark && IsServed(key.Hash.Space);
 
-    private bool IsServed(int space) => store.Databases.DatabaseOf(space) != DatabaseTable.None;
-
-    private bool TryTakeSampled(out SampledKey victim)
-    {
-        while (_left > 0 && _next < _sample.Count)
-        {
-            if (!IsUnchanged(victim = _sample[_next++])) continue;
-            _left--;
-            return true;
-        }
-
-        victim = default;
-        return false;
-    }
-
-    private bool TrySample(EvictionPolicy policy)
+    /// <summary>Also publishes how cold the sample is. Each sixteenth has the grade of its warmest key.</summary>
+    public bool TrySample(EvictionPolicy policy)
     {
         long eligible = policy.IsVolatile ? store.ExpiringCount : store.Count;
         if (eligible == 0 || _passed >= PassedKeysMax) return false;
@@ -69,7 +56,39 @@ internal sealed class VictimPool(ShardStore store)
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(_sample)) _worth.Add(WorthOf(key, policy.Order));
         CollectionsMarshal.AsSpan(_worth).Sort(CollectionsMarshal.AsSpan(_sample));
         (_next, _left) = (0, 1 + _sample.Count / KeysPerVictim);
+        var coldness = default(Coldness);
+        for (int part = 0; part < Coldness.Parts && _sample.Count > 0; part++)
+            coldness = coldness.With(part, GradeOf(_sample[((part + 1) * _sample.Count - 1) / Coldness.Parts], policy.Order));
+        if (coldness.IsKnown) cell.Coldness = coldness;
         return true;
+    }
+
+    private bool IsServed(int space) => store.Databases.DatabaseOf(space) != DatabaseTable.None;
+
+    private bool TryTakeSampled(out SampledKey victim)
+    {
+        while (_left > 0 && _next < _sample.Count)
+        {
+            if (!IsUnchanged(victim = _sample[_next++])) continue;
+            _left--;
+            return true;
+        }
+
+        victim = default;
+        return false;
+    }
+
+    /// <summary>Times count by their powers of two.</summary>
+    private long GradeOf(in SampledKey key, EvictionOrder order)
+    {
+        var (idle, frequency) = store.Directory.Access.HeatOf(key.Mark);
+        return 1 + order switch
+        {
+            EvictionOrder.LeastRecent => long.Log2(idle),
+            EvictionOrder.LeastFrequent => (byte.MaxValue - frequency) / 2,
+            EvictionOrder.NearestExpiry => 64 - long.Log2(Math.Max(0, key.ExpiresAt - clock.Now) / 1_000_000),
+            _ => 0,
+        };
     }
 
     private long WorthOf(in SampledKey key, EvictionOrder order)

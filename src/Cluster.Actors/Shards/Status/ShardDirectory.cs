@@ -88,6 +88,9 @@ public sealed class ShardCell(int shard)
     /// <summary>By the shard's leader. The topology actor writes it.</summary>
     internal ShardSize ReportedSize { get; set; }
 
+    /// <summary>As the shard's leader has sampled it last. The topology actor writes it while another node leads.</summary>
+    internal Coldness Coldness { get; set; }
+
     /// <summary>Deleted values of the local replica whose pages wait for the sweep.</summary>
     internal long Markers { get; set; }
 

@@ -4,7 +4,10 @@ using Cluster.Actors.Shards;
 namespace Cluster.Actors.Topology;
 
 /// <summary>A node's <see cref="MemoryPlan"/>, and what new keys may still take there.</summary>
-/// <param name="Sizes">For each shard with keys that the node leads: its number, and the fields of its <see cref="ShardSize"/>.</param>
+/// <param name="Sizes">
+/// For each shard with keys that the node leads: its number, and the fields of its <see cref="ShardSize"/>. Under an evicting policy also
+/// its number plus 2³², the fields of its <see cref="Coldness"/>, and two zeros. Older releases find no shard of that number.
+/// </param>
 /// <param name="DiskRoom">The free bytes of its disk above the level at which writes resume. The maximum if unknown.</param>
 /// <param name="UsedDatabases">For each such shard with keys outside database 0: its number times 65,536, plus a bit per database.</param>
 public sealed record MemoryReport(
@@ -12,6 +15,7 @@ public sealed record MemoryReport(
     long DiskRoom = long.MaxValue, ImmutableArray<int> UsedDatabases = default)
 {
     private const int NumbersPerShard = 5;
+    private const long ColdnessMark = 1L << 32;
 
     public ImmutableArray<long> Sizes { get; } = Sizes.IsDefault ? [] : Sizes;
 
@@ -25,6 +29,7 @@ public sealed record MemoryReport(
         {
             if (cell is not { State: ShardState.Leading, Size: var size } || size == default) continue;
             sizes.AddRange(cell.Shard, size.Bytes, size.VolatileBytes, size.Entries, size.KeyBytes);
+            if (cell.Coldness is { IsKnown: true } cold) sizes.AddRange(ColdnessMark + cell.Shard, cold.Low, cold.High, 0, 0);
             int databases = 0;
             for (int database = 1; database < Databases.Count; database++)
                 if (cell.KeysOf(database).Keys > 0) databases |= 1 << database;
@@ -36,10 +41,14 @@ public sealed record MemoryReport(
 
     internal int DatabasesOf(int shard) => (ushort)UsedDatabases.FirstOrDefault(entry => entry >> Databases.Count == shard);
 
-    internal ShardSize SizeOf(int shard)
+    internal ShardSize SizeOf(int shard) => After(shard) is { IsEmpty: false } of ? new(of[0], of[1], of[2], of[3]) : default;
+
+    internal Coldness ColdnessOf(int shard) => After(ColdnessMark + shard) is [var low, var high, ..] ? new(low, high) : default;
+
+    private ReadOnlySpan<long> After(long number)
     {
         for (int at = 0; at + NumbersPerShard <= Sizes.Length; at += NumbersPerShard)
-            if (Sizes[at] == shard) return new ShardSize(Sizes[at + 1], Sizes[at + 2], Sizes[at + 3], Sizes[at + 4]);
+            if (Sizes[at] == number) return Sizes.AsSpan(at + 1, NumbersPerShard - 1);
         return default;
     }
 }
@@ -61,7 +70,7 @@ internal static class PeerMemory
             if (context.Members.LastReportOf(node.Id)?.Memory is not { } report) continue;
             workBytes = Math.Min(workBytes, report.WorkBytes / content.Nodes.Length);
             bool[] holds = [.. Enumerable.Range(0, tightest.Length).Select(shard => Holds(node.Id, shard))];
-            nodes.Add(new KeyMemory(report.KeyBytesMax, shard => holds[shard]));
+            nodes.Add(new KeyMemory(report.KeyBytesMax, shard => shard < holds.Length && holds[shard]));
             long room = report.KeyBytesMax;
             for (int shard = 0; shard < tightest.Length; shard++)
                 if (holds[shard]) room -= shards.StoreOf(shard)?.KeyBytes ?? 0;
@@ -77,7 +86,11 @@ internal static class PeerMemory
             shards.Directory[shard].OtherReplicas = tightest[shard];
             if (!content.Map.Runs(shard)) shards.Directory[shard].ReportedSize = default;
             else if (context.Members[shard].Leader is { } leader && context.Members.LastReportOf(leader)?.Memory is { } report)
-                shards.Directory[shard].ReportedSize = report.SizeOf(shard);
+            {
+                var cell = shards.Directory[shard];
+                cell.ReportedSize = report.SizeOf(shard);
+                if (cell.State != ShardState.Leading) cell.Coldness = report.ColdnessOf(shard);
+            }
         }
 
         shards.Directory.Shares.Nodes = [.. nodes];

@@ -120,6 +120,55 @@ public sealed class EvictorTests : PartTestKit
         Assert.InRange(Store.CountWithPending(), 1450, 1600);
     }
 
+    [Theory, InlineData(9, 2000, 2000), InlineData(1, 1500, 1900)]
+    public void A_shard_keeps_its_keys_while_a_smaller_one_has_colder_keys(int gradeOfOther, int least, int most)
+    {
+        Fill(2000);
+        var other = Node.Services.Directory[1];
+        (other.ReportedSize, other.Coldness) = (new ShardSize(50_000, 0, 300, 15_000), Graded(gradeOfOther));
+        Evict(Shares.LiveBytes - 20_000, "allkeys-lru");
+        Assert.InRange(Store.CountWithPending(), least, most);
+    }
+
+    [Fact]
+    public void A_small_shard_gives_up_its_old_keys_for_a_large_one_that_is_in_use()
+    {
+        Fill(100);
+        Pass(seconds: 60);
+        var other = Node.Services.Directory[1];
+        (other.ReportedSize, other.Coldness) = (new ShardSize(900_000, 0, 300, 15_000), Graded(1));
+        Evict(Shares.LiveBytes - 3300, "allkeys-lru");
+        Assert.InRange(Store.CountWithPending(), 45, 55);
+    }
+
+    [Fact]
+    public void A_colder_shard_that_does_not_evict_cannot_lift_the_bound()
+    {
+        var other = Node.Services.Directory[1];
+        (other.ReportedSize, other.Coldness) = (new ShardSize(500_000, 0, 300, 15_000), Graded(9));
+        Evict(800_000, "allkeys-lru");
+        Fill(9000);
+        for (int round = 0; round < 3; round++)
+        {
+            Evict(800_000, "allkeys-lru");
+            FinishRead();
+            Commit();
+        }
+
+        Assert.InRange(Shares.LiveBytes, 800_000, 800_000 + (256 << 10));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void The_copies_of_a_move_and_its_retired_shards_count_for_the_memory(bool isFinished)
+    {
+        var directory = new ShardDirectory(1);
+        var moving = directory.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]);
+        directory.Adopt(isFinished ? moving.Finished : moving);
+        int serving = directory.Map.Serving[0];
+        directory[0].ReportedSize = directory[serving].ReportedSize = new ShardSize(60_000, 0, 600, 600 * 52);
+        Assert.Equal(300, directory.Shares.ExcessEntries(serving, EvictionPolicy.Named("allkeys-lru"), new KeyMemory(52_000, _ => true)));
+    }
+
     [Theory, InlineData(9, 5), InlineData(7, 3), InlineData(3, 1), InlineData(-1, 0), InlineData(12, long.MaxValue)]
     public void The_largest_shards_are_cut_to_one_level(long room, long level) => Assert.Equal(level, ShardShares.LevelOf([1, 8, 3], room));
 
@@ -131,6 +180,9 @@ public sealed class EvictorTests : PartTestKit
         Pass(seconds: 180);
         Assert.Equal(new KeyHeat(180, 17), clock.HeatOf(mark));
     }
+
+    private static Coldness Graded(int grade) =>
+        Enumerable.Range(0, Coldness.Parts).Aggregate(default(Coldness), (coldness, part) => coldness.With(part, grade));
 
     private void Pass(int seconds)
     {

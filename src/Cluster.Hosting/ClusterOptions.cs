@@ -29,6 +29,11 @@ public sealed class ClusterOptions
     /// <summary>How many nodes form a new cluster together. By default a node with seed nodes only joins.</summary>
     public int? BootstrapExpect { get; set; }
 
+    /// <summary>
+    /// Acts like one Redis, as `--standalone` does: a new cluster gets one replicated shard, and clients may combine any keys.
+    /// </summary>
+    public bool Standalone { get; set; }
+
     /// <summary>HOCON files. Later ones override earlier ones.</summary>
     public IList<string> ConfigFiles { get; } = [];
 
@@ -48,6 +53,8 @@ public sealed class ClusterOptions
             ("cluster.http.port", Number(HttpPort)),
             ("akka.remote.dot-netty.tcp.port", Number(RemotingPort)),
             ("cluster.bootstrap-expect", Number(BootstrapExpect)),
+            ("cluster.shards", Standalone ? "1" : null),
+            ("cluster.identity", Standalone ? "standalone" : null),
             ("akka.cluster.seed-nodes", SeedNodes.Count == 0 ? null : $"[{string.Join(',', SeedNodes.Select(Text))}]"),
             .. Settings.Select(setting => (setting.Key, setting.Value ?? throw new SettingsException($"{setting.Key}: the value is null"))),
             // The process belongs to the application, whatever a file says.

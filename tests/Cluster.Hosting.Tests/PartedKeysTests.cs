@@ -36,6 +36,12 @@ public sealed class PartedKeysTests
         @"MULTI with keys that would be in different shards \(database 1\)",
         await RepeatDuringMoveAsync("SEPARATE 1 RATE 1b", "SELECT 1", "MULTI", "SET a 1", "SELECT 2", "SET a 1", "EXEC"));
 
+    [Theory]
+    [InlineData("its keys include 'b', 'a'", "MSET b 1 a 1")]
+    [InlineData("that was 'a'; its keys include 'b'", "EVAL \"return redis.call('EXISTS', 'a')\" 1 b")]
+    public async Task The_reason_names_keys_and_client(string keys, string command) => Assert.Matches(
+        $@"{keys}; the client is 127.0.0.1:\d+ name=mailer\. ", await RepeatDuringMoveAsync("2 RATE 1b", "CLIENT SETNAME mailer", command));
+
     [Fact]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
         "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0",

@@ -14,7 +14,7 @@ internal sealed class CopyBrokenException(string message) : Exception(message);
 /// </summary>
 /// <param name="map">With the move under way.</param>
 /// <param name="partBytes">A child's operations are cut into parts of about this size.</param>
-internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : IChildWrites
+internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, bool copiesCode = false) : IChildWrites
 {
     /// <summary>An owner's count holds its first shard above these bits, because owners are unique only within a shard.</summary>
     private const int CountBits = 20;
@@ -25,7 +25,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
     private readonly Dictionary<int, List<ArrayBufferWriter<byte>>> _parts = [];
     private readonly SpaceKeys _keys = new();
 
-    private SystemKeyMove System => field ??= new SystemKeyMove(map, this);
+    private SystemKeyMove System => field ??= new SystemKeyMove(map, this, copiesCode);
 
     /// <summary>Takes the body of a <see cref="MoveRead"/>.</summary>
     public void Add(int parent, ReadOnlySpan<byte> groups, bool isLog)

@@ -64,7 +64,8 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     private void Start(ShardLayout first)
     {
         var client = new MoveClient(shards.Router, node.Time, static next => Task.Run(next));
-        var driver = new MoveDriver(client, first.Map, Newest, Leads, MoveSettings.Default, new ShardJournal(_log, first.Map.Parents[0]))
+        var settings = MoveSettings.Default with { CopiesCode = node.Topology!.Content.Level < FeatureLevels.ClusterState };
+        var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, new ShardJournal(_log, first.Map.Parents[0]))
         {
             RecordReason = RecordAsync,
         };

@@ -16,7 +16,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>Longer than a failover. A shard that stays away must not keep the others paused.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(3);
 
-    private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes);
+    private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes, settings.CopiesCode);
     private readonly Dictionary<int, long> _replayed = [];
 
     /// <summary>Each child's newest reply to a mark.</summary>

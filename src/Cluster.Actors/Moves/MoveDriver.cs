@@ -10,7 +10,8 @@ namespace Cluster.Actors.Moves;
 /// <param name="PartBytes">The size of one read from a parent, and of one record of a child.</param>
 /// <param name="Observation">An attempt lasts at least this long, so that it sees the commands that it would break.</param>
 /// <param name="IdlePause">Between two replays while the driver waits.</param>
-internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause)
+/// <param name="CopiesCode">Each shard needs its own scripts and functions, as below feature level 8.</param>
+internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause, bool CopiesCode = false)
 {
     public static MoveSettings Default { get; } = new(512 << 10, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
 }
@@ -33,7 +34,7 @@ internal sealed class MoveDriver(
     public Func<string, Task> RecordReason { get; init; } = static _ => Task.CompletedTask;
 
     public static string Objecting(string what) =>
-        $"{what}, and could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
+        $"{what}. It could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
 
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()

@@ -15,7 +15,8 @@ internal interface IChildWrites
 
 /// <summary>Where a parent's system keys go. One instance sees all puts and deletes of one attempt, in order for each key.</summary>
 /// <param name="map">With the move under way.</param>
-internal sealed class SystemKeyMove(ShardMap map, IChildWrites to)
+/// <param name="copiesCode">See <see cref="MoveSettings.CopiesCode"/>.</param>
+internal sealed class SystemKeyMove(ShardMap map, IChildWrites to, bool copiesCode)
 {
     private readonly ScriptMove _scripts = new(map, to);
     private readonly CatalogMove _catalogs = new(map, to);
@@ -35,6 +36,10 @@ internal sealed class SystemKeyMove(ShardMap map, IChildWrites to)
             Send(map.Finished.ShardOf(0, slot), key, value, isPut);
         }
         else if (key.SequenceEqual(PageLogFormat.CatalogKey)) _catalogs.Change(parent, value, isPut);
+        else if (!copiesCode && (name.StartsWith("fn/"u8) || name.StartsWith("sc/"u8)))
+        {
+            if (parent == map.First) Send(map.Finished.First, key, value, isPut);
+        }
         else if (key.StartsWith(StoredScripts.SourcePrefix)) _scripts.Change(parent, key, value, isPut);
         else if (name.StartsWith("fn/"u8))
         {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.PubSub;
 
@@ -7,6 +8,9 @@ public sealed partial class Broker
 {
     /// <summary>i32 shard, 16 session.</summary>
     internal const int KeyFieldBytes = 20;
+
+    /// <summary>i64 client, i32 length of the user's name, u8 reason.</summary>
+    internal const int DenialFieldBytes = 13;
 
     /// <summary>i64 version, i32 flags.</summary>
     private const int FlagFieldBytes = 12;
@@ -25,6 +29,9 @@ public sealed partial class Broker
 
     /// <summary>Gets the reason, the user and the object of each call that a script was denied in a shard that this node leads.</summary>
     public Action<DenialReason, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? ScriptDenied { get; set; }
+
+    /// <summary>Gets the same for the scripts of this node's clients, after the client's id. It is 0 if a leader lacks it.</summary>
+    internal Action<long, DenialReason, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? ClientDenied { get; set; }
 
     /// <summary>Answers INFO and PUBSUB for a script that runs on this node. Any thread.</summary>
     internal DataHandler? ScriptAsks { get; set; }
@@ -64,6 +71,22 @@ public sealed partial class Broker
         (_flagsVersion, _flags) = (version, flags.Bits);
         var fields = FlagFields(stackalloc byte[FlagFieldBytes]);
         foreach (var peer in _peers) peer.Send(EntryKind.NotificationFlags, fields);
+    }
+
+    /// <summary>Tells the client's node what a script was denied.</summary>
+    internal void Deny(in ClientLabel client, DenialReason reason, ReadOnlySpan<byte> user, ReadOnlySpan<byte> denied)
+    {
+        ScriptDenied?.Invoke(reason, user, denied);
+        Span<byte> fields = stackalloc byte[DenialFieldBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(fields, client.Id);
+        BinaryPrimitives.WriteInt32LittleEndian(fields[sizeof(long)..], user.Length);
+        fields[^1] = (byte)reason;
+        var node = client.Node;
+        lock (Lock)
+        {
+            if (_peers.Find(peer => peer.Node == node) is { } other) other.Send(EntryKind.Denial, fields, user, denied);
+            else ClientDenied?.Invoke(client.Id, reason, user, denied);
+        }
     }
 
     internal void NoteTracking() => _isTracked = KeyListener is not null || _peers.Exists(static peer => peer.IsTracking);

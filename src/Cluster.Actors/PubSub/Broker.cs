@@ -122,17 +122,14 @@ public sealed partial class Broker
     /// <summary>Needs feature level 7. It is part of this node's state, so an unreachable peer learns of it when it returns.</summary>
     public void FlushScriptsOfPeers(DateTimeOffset now)
     {
-        lock (Lock)
-        {
-            _scriptsFlushed = Math.Max(_scriptsFlushed + 1, now.UtcTicks);
-            foreach (var peer in _peers) peer.Send(EntryKind.ScriptsFlushed, FlushFields(new byte[sizeof(long)]));
-        }
+        lock (Lock) SpreadScriptFlush(Math.Max(_scriptsFlushed + 1, now.UtcTicks));
     }
 
+    /// <summary>It is passed on, so a node that reaches any leader learns of it.</summary>
     internal void AdoptScriptFlush(long version)
     {
         if (version <= _scriptsFlushed) return;
-        _scriptsFlushed = version;
+        SpreadScriptFlush(version);
         ScriptsFlushed?.Invoke();
     }
 
@@ -205,6 +202,12 @@ public sealed partial class Broker
     {
         var fields = TopicFields(stackalloc byte[TopicFieldBytes], kind, subscribers);
         foreach (var peer in _peers) peer.Send(EntryKind.Subscribers, fields, name);
+    }
+
+    private void SpreadScriptFlush(long version)
+    {
+        _scriptsFlushed = version;
+        foreach (var peer in _peers) peer.Send(EntryKind.ScriptsFlushed, FlushFields(new byte[sizeof(long)]));
     }
 
     private Span<byte> FlushFields(Span<byte> to)

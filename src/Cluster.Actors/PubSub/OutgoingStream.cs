@@ -16,6 +16,7 @@ internal enum EntryKind : byte
     AllKeysChanged = 7,
     KeyRead = 8,
     ScriptsFlushed = 9,
+    Denial = 10,
 }
 
 /// <summary>

@@ -133,6 +133,11 @@ internal sealed partial class PeerBroker
             case EntryKind.ScriptsFlushed when body.Length == sizeof(long):
                 broker.AdoptScriptFlush(BinaryPrimitives.ReadInt64LittleEndian(body));
                 break;
+            case EntryKind.Denial when body.Length >= Broker.DenialFieldBytes && body[Broker.DenialFieldBytes..] is var names
+                && BinaryPrimitives.ReadInt32LittleEndian(body[sizeof(long)..]) is var user && (uint)user <= names.Length:
+                var reason = (DenialReason)body[Broker.DenialFieldBytes - 1];
+                broker.ClientDenied?.Invoke(BinaryPrimitives.ReadInt64LittleEndian(body), reason, names[..user], names[user..]);
+                break;
             case EntryKind.AllKeysChanged:
                 broker.KeyListener?.AllChanged(isFlush: false);
                 break;

@@ -117,7 +117,6 @@ internal sealed class ShardEvents(int shard, Broker broker, DatabaseTable databa
             else if (kind == EventKind.KeyRead) broker.Report(EntryKind.KeyRead, shard, session, first);
             else if (kind == EventKind.AllKeysChanged) broker.AllKeysChanged(isFlush: true);
             else if (kind == EventKind.ScriptCall) broker.Monitor?.Called(database, new KeyList(first));
-            else if (kind == EventKind.Denial) broker.ScriptDenied?.Invoke((DenialReason)first[0], first[1..], second);
             else broker.Publish(kind == EventKind.Message ? TopicKind.Channel : TopicKind.ShardChannel, first, second, out _);
         }
     }

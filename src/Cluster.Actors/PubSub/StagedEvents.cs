@@ -19,9 +19,6 @@ internal enum EventKind : byte
 
     /// <summary>A <see cref="KeyList"/> of the arguments of a command that a script has called.</summary>
     ScriptCall,
-
-    /// <summary>A <see cref="DenialReason"/> with the user's name, and what a script was denied.</summary>
-    Denial,
 }
 
 /// <summary>The notifications and messages of one evaluation. They share the fate of its writes. One thread at a time.</summary>
@@ -49,8 +46,6 @@ internal sealed class StagedEvents
 
     /// <summary>A script has published. Like a write, that must not happen again in a retry.</summary>
     public bool HasMessage { get; private set; }
-
-    public bool HasDenial { get; private set; }
 
     public static void Append(ByteBuffer to, EventKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int database = 0)
     {
@@ -95,13 +90,6 @@ internal sealed class StagedEvents
         CheckSize();
     }
 
-    public void NoteDenial(DenialReason reason, string user, ReadOnlySpan<byte> denied)
-    {
-        Append(_bytes, EventKind.Denial, [(byte)reason, .. System.Text.Encoding.Latin1.GetBytes(user)], denied);
-        HasDenial = true;
-        CheckSize();
-    }
-
     public void NoteCall(int database, CommandArguments arguments)
     {
         if (Broker?.Monitor is null || _bytes.Length > MonitoredBytesMax) return;
@@ -131,6 +119,6 @@ internal sealed class StagedEvents
     {
         if (_bytes.Length > 0) _bytes.Reset();
         _commandStart = 0;
-        HasMessage = HasDenial = false;
+        HasMessage = false;
     }
 }

@@ -51,6 +51,9 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
 
     internal MoveProgress? Move { get; init; }
 
+    /// <summary>This node presents itself as a single server.</summary>
+    internal bool IsStandalone { get; init; }
+
     /// <summary>Those that have the keys.</summary>
     internal IEnumerable<ShardView> Serving => Shards.Where(static shard => shard.Life == ShardLife.Serving);
 
@@ -79,6 +82,9 @@ public interface ITopologyView
 
     /// <summary>The required level of <see cref="Current"/>, and as cheap.</summary>
     internal int RequiredLevel => Current.RequiredLevel;
+
+    /// <summary>Whether the node presents itself as a single server. Null if the view does not know. As cheap.</summary>
+    internal bool? IsStandalone => null;
 
     /// <summary>Completes when there is a topology with a higher epoch.</summary>
     Task NewerThanAsync(long epoch, CancellationToken cancellation) => Task.CompletedTask;

@@ -14,4 +14,12 @@ public interface IShardCommands
 
     /// <summary>Writes the reply of INFO or PUBSUB on the node that runs the script.</summary>
     void AskNode(ref CommandCall call);
+
+    /// <summary>Reads a key of scripts or functions from the shard that has them. Returns false if that is this one.</summary>
+    /// <param name="isImmutable">The key is a hash of its value.</param>
+    internal bool TryReadCode(ReadOnlySpan<byte> key, bool isImmutable, out byte[]? value)
+    {
+        value = null;
+        return false;
+    }
 }

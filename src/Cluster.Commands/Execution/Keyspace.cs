@@ -62,6 +62,8 @@ public sealed class Keyspace
     /// <summary>A range of more entries goes to the <see cref="Trash"/>.</summary>
     internal int RemovedAtOnceMax { get; set; } = Trash.DefaultRemovedAtOnceMax;
 
+    internal RecentPolls Polls => field ??= new RecentPolls(this);
+
     /// <summary>The reply of a command that a script calls.</summary>
     internal ReplyBuffer ScriptReply => field ??= new ReplyBuffer(this);
 

@@ -2,22 +2,19 @@ using System.Text;
 
 namespace Cluster.Commands.Scripting;
 
-/// <summary>FUNCTION, as one shard carries it out on its copy of the libraries.</summary>
+/// <summary>FUNCTION, as a shard carries it out.</summary>
 internal static class FunctionCommand
 {
     public static void Run(ref CommandCall call)
     {
         try
         {
-            if (call.Is(1, "LOAD"u8) && call.Count >= 3) Load(ref call);
-            else if (call.Is(1, "DELETE"u8) && call.Count == 3) Delete(ref call);
-            else if (call.Is(1, "FLUSH"u8) && call.Count <= 3) Flush(ref call);
+            if (call.Is(1, RecentChanges.Via) && call.Count > 3) ChangeVia(ref call, call.Arguments.From(2));
             else if (call.Is(1, "LIST"u8)) List(ref call);
             else if (call.Is(1, "STATS"u8) && call.Count == 2) Stats(ref call);
             else if (call.Is(1, "DUMP"u8) && call.Count == 2) Dump(ref call);
-            else if (call.Is(1, "RESTORE"u8) && call.Count is 3 or 4) Restore(ref call);
             else if (call.Is(1, "KILL"u8) && call.Count == 2) ScriptCommands.AnswerKill(ref call);
-            else ScriptCommands.FailSubcommand(ref call);
+            else Change(ref call, call.Arguments, isEcho: false);
         }
         catch (ScriptException invalid)
         {
@@ -25,16 +22,36 @@ internal static class FunctionCommand
         }
     }
 
-    private static void Load(ref CommandCall call)
+    /// <param name="words">The id of the client's node, then the change.</param>
+    private static void ChangeVia(ref CommandCall call, scoped CommandArguments words)
     {
-        for (int i = 2; i < call.Count - 1; i++)
-            if (!call.Is(i, "REPLACE"u8)) throw new ScriptException($"ERR Unknown option given: {call.Arguments.Text(i)}");
-        var source = call[call.Count - 1];
-        string name = Shebang.NameOfLibrary(source);
+        var recent = new RecentChanges(call.Keys, words);
+        recent.Add(isNew: Change(ref call, words, recent.CameOnlyThroughOthers));
+    }
+
+    /// <summary>Returns false if it has changed nothing.</summary>
+    /// <param name="isEcho">It is no error that the change is made already.</param>
+    private static bool Change(ref CommandCall call, scoped CommandArguments words, bool isEcho)
+    {
         var stored = new StoredLibraries(call.Keys);
+        if (words.Is(1, "LOAD"u8) && words.Count >= 3) Load(ref call, words, stored, isEcho);
+        else if (words.Is(1, "DELETE"u8) && words.Count == 3) Delete(ref call, words[2], stored, isEcho);
+        else if (words.Is(1, "FLUSH"u8) && words.Count <= 3) Flush(ref call, words, stored);
+        else if (words.Is(1, "RESTORE"u8) && words.Count is 3 or 4) Restore(ref call, words, stored, isEcho);
+        else throw new ScriptException($"ERR unknown subcommand or wrong number of arguments for '{words.Text(1)}'. Try FUNCTION HELP.");
+        return stored.HasChanged;
+    }
+
+    private static void Load(ref CommandCall call, scoped CommandArguments words, StoredLibraries stored, bool isEcho)
+    {
+        for (int i = 2; i < words.Count - 1; i++)
+            if (!words.Is(i, "REPLACE"u8)) throw new ScriptException($"ERR Unknown option given: {words.Text(i)}");
+        var source = words[^1];
+        string name = Shebang.NameOfLibrary(source);
         var old = stored.Find(name);
-        if (old is not null && call.Count == 3) throw new ScriptException($"ERR Library '{name}' already exists");
-        stored.Change(old is null ? [] : [old], [(name, Compile(call.Keys, source))]);
+        if (old is null || words.Count > 3) stored.Change(old is null ? [] : [old], [(name, Compile(call.Keys, source))]);
+        else if (!isEcho || !StoredLibraries.HasSource(call.Keys, old, source))
+            throw new ScriptException($"ERR Library '{name}' already exists");
         call.Reply.Bulk(name);
     }
 
@@ -46,19 +63,17 @@ internal static class FunctionCommand
         return library;
     }
 
-    private static void Delete(ref CommandCall call)
+    private static void Delete(ref CommandCall call, scoped ReadOnlySpan<byte> name, StoredLibraries stored, bool isEcho)
     {
-        var stored = new StoredLibraries(call.Keys);
-        var library = call[2].Length <= Shebang.NameLengthMax ? stored.Find(Encoding.Latin1.GetString(call[2])) : null;
-        stored.Change([library ?? throw new ScriptException("ERR Library not found")], []);
+        var library = name.Length <= Shebang.NameLengthMax ? stored.Find(Encoding.Latin1.GetString(name)) : null;
+        if (library is not null) stored.Change([library], []);
+        else if (!isEcho) throw new ScriptException("ERR Library not found");
         call.Reply.Ok();
     }
 
-    private static void Flush(ref CommandCall call)
+    private static void Flush(ref CommandCall call, scoped CommandArguments words, StoredLibraries stored)
     {
-        if (!ScriptCommands.HasFlushMode(call.Arguments))
-            throw new ScriptException("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-        var stored = new StoredLibraries(call.Keys);
+        if (!ScriptCommands.HasFlushMode(words)) throw new ScriptException("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
         stored.Change(stored.All, []);
         call.Reply.Ok();
     }
@@ -77,7 +92,7 @@ internal static class FunctionCommand
 
         byte[] glob = pattern == 0 ? [(byte)'*'] : Lowered(Encoding.Latin1.GetString(call[pattern]));
         int mark = call.BeginArray(), count = 0;
-        foreach (var library in new StoredLibraries(call.Keys).All)
+        foreach (var library in new StoredLibraries(call.Keys, isShared: true).All)
         {
             call.Keys.Spend(1 + (long)glob.Length * library.Name.Length / 64);
             if (!GlobPattern.Matches(glob, Lowered(library.Name))) continue;
@@ -121,7 +136,7 @@ internal static class FunctionCommand
     /// <summary>A shard runs one command at a time. A node reports a long function itself.</summary>
     private static void Stats(ref CommandCall call)
     {
-        var libraries = new StoredLibraries(call.Keys).All;
+        var libraries = new StoredLibraries(call.Keys, isShared: true).All;
         ref var reply = ref call.Reply;
         reply.MapHeader(2);
         reply.Bulk("running_script"u8);
@@ -139,25 +154,24 @@ internal static class FunctionCommand
     private static void Dump(ref CommandCall call)
     {
         var keys = call.Keys;
-        var sources = new StoredLibraries(keys).All.Select(library => StoredLibraries.ReadSource(keys, library.Name));
-        call.Reply.Bulk(FunctionDump.Write(keys, sources));
+        var sources = new StoredLibraries(keys, isShared: true).All.Select(library => StoredLibraries.ReadSource(keys, library.Name));
+        call.Reply.Bulk(FunctionDump.Write(keys, sources.OfType<byte[]>()));
     }
 
-    private static void Restore(ref CommandCall call)
+    private static void Restore(ref CommandCall call, scoped CommandArguments words, StoredLibraries stored, bool isEcho)
     {
-        bool flushes = call.Count == 4 && call.Is(3, "FLUSH"u8), replaces = call.Count == 4 && call.Is(3, "REPLACE"u8);
-        if (call.Count == 4 && !flushes && !replaces && !call.Is(3, "APPEND"u8))
+        bool flushes = words.Count == 4 && words.Is(3, "FLUSH"u8), replaces = words.Count == 4 && words.Is(3, "REPLACE"u8);
+        if (words.Count == 4 && !flushes && !replaces && !words.Is(3, "APPEND"u8))
             throw new ScriptException("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
         var keys = call.Keys;
-        var stored = new StoredLibraries(keys);
         List<LibraryInfo> deleted = flushes ? [.. stored.All] : [];
         List<(string, CompiledCode)> added = [];
-        foreach (byte[] source in FunctionDump.Read(keys, call[2]))
+        foreach (byte[] source in FunctionDump.Read(keys, words[2]))
         {
             string name = Shebang.NameOfLibrary(source);
             var old = stored.Find(name);
             // A copy from shard 0 has all libraries, of which most are here already.
-            if (flushes && old is not null && StoredLibraries.HasSource(keys, old, source) && deleted.Remove(old)) continue;
+            if (old is not null && StoredLibraries.HasSource(keys, old, source) && (flushes ? deleted.Remove(old) : isEcho)) continue;
             if (replaces && old is not null) deleted.Add(old);
             added.Add((name, Compile(keys, source)));
         }

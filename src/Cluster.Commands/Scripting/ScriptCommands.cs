@@ -159,7 +159,7 @@ public static class ScriptCommands
     {
         Span<byte> hash = stackalloc byte[ScriptHash.Length];
         if (!ScriptHash.TryNormalize(call[1], hash) || !StoredScripts.Contains(call.Keys, hash)) return null;
-        return engine.Scripts.FindByHash(hash) ?? engine.CompileScript(StoredScripts.Read(call.Keys, hash));
+        return engine.Scripts.FindByHash(hash) ?? (StoredScripts.Read(call.Keys, hash) is { } source ? engine.CompileScript(source) : null);
     }
 
     private static void RunFunction(ref CommandCall call, ScriptEngine engine, int keys, bool isReadOnly)

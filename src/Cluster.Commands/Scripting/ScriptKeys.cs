@@ -17,6 +17,10 @@ internal static class ScriptKeys
 
     public static byte[] Of(string name) => [.. SystemKeys.Prefix, .. System.Text.Encoding.Latin1.GetBytes(name)];
 
+    /// <summary>Like <see cref="Read"/>, from the shard that has the cluster's code.</summary>
+    public static byte[]? ReadShared(Keyspace keys, ReadOnlySpan<byte> key, bool isImmutable = false) =>
+        keys.Commands.TryReadCode(key, isImmutable, out byte[]? value) ? value : Read(keys, key);
+
     /// <summary>Null if the key does not exist.</summary>
     public static byte[]? Read(Keyspace keys, ReadOnlySpan<byte> key)
     {

@@ -4,7 +4,7 @@ namespace Cluster.Commands.Scripting;
 
 internal sealed record LibraryInfo(string Name, int SourceBytes, FunctionInfo[] Functions);
 
-/// <summary>The function libraries of a shard, replicated like its keys. Every shard has its own copy.</summary>
+/// <summary>The function libraries, replicated like keys. The first shard has them; below feature level 8 each has a copy.</summary>
 internal sealed class StoredLibraries
 {
     public const int LibrariesMax = 1024;
@@ -16,10 +16,11 @@ internal sealed class StoredLibraries
 
     private readonly Keyspace _keys;
 
-    public StoredLibraries(Keyspace keys)
+    /// <param name="isShared">They are only read, so they may be those of another shard.</param>
+    public StoredLibraries(Keyspace keys, bool isShared = false)
     {
         _keys = keys;
-        byte[] catalog = ScriptKeys.Read(keys, CatalogKey) ?? [];
+        byte[] catalog = (isShared ? ScriptKeys.ReadShared(keys, CatalogKey) : ScriptKeys.Read(keys, CatalogKey)) ?? [];
         int at = 0;
         while (at < catalog.Length)
         {
@@ -36,6 +37,8 @@ internal sealed class StoredLibraries
 
     public List<LibraryInfo> All { get; } = [];
 
+    public bool HasChanged { get; private set; }
+
     public static ScriptException TooLarge() => new("ERR the function libraries are too many or too large");
 
     /// <summary>Loads the library that has the function into the engine. Null if there is no such function.</summary>
@@ -43,17 +46,18 @@ internal sealed class StoredLibraries
     {
         Span<byte> name = stackalloc byte[Shebang.NameLengthMax];
         if (Ascii.ToLower(function, name, out int length) != System.Buffers.OperationStatus.Done) return null;
-        var entry = keys.ReadString(ScriptKeys.Of("fn/function/"u8, name[..length], stackalloc byte[ScriptKeys.LengthMax])).Span;
+        var key = ScriptKeys.Of("fn/function/"u8, name[..length], stackalloc byte[ScriptKeys.LengthMax]);
+        var entry = keys.Commands.TryReadCode(key, isImmutable: false, out byte[]? shared) ? shared : keys.ReadString(key).Span;
         if (entry.IsEmpty) return null;
         return engine.Libraries.FindByHash(entry[..ScriptHash.Length])
-            ?? engine.LoadLibrary(ReadSource(keys, Encoding.Latin1.GetString(entry[ScriptHash.Length..])));
+            ?? (ReadSource(keys, Encoding.Latin1.GetString(entry[ScriptHash.Length..])) is { } source ? engine.LoadLibrary(source) : null);
     }
 
-    public static byte[] ReadSource(Keyspace keys, string library) =>
-        ScriptKeys.Read(keys, SourceKey(library)) ?? throw new InvalidDataException("the source of a library is missing");
+    /// <summary>Null if it was deleted since its name was read from the first shard.</summary>
+    public static byte[]? ReadSource(Keyspace keys, string library) => ScriptKeys.ReadShared(keys, SourceKey(library));
 
     public static bool HasSource(Keyspace keys, LibraryInfo library, ReadOnlySpan<byte> source) =>
-        library.SourceBytes == source.Length && source.SequenceEqual(ReadSource(keys, library.Name));
+        library.SourceBytes == source.Length && source.SequenceEqual(ScriptKeys.Read(keys, SourceKey(library.Name)));
 
     public LibraryInfo? Find(string name) => All.Find(library => library.Name == name);
 
@@ -68,6 +72,7 @@ internal sealed class StoredLibraries
         if (libraries.Length > LibrariesMax || libraries.Sum(library => (long)library.SourceBytes) > SourceBytesMax
             || catalog.Length > CatalogBytesMax) throw TooLarge();
 
+        HasChanged = deleted.Count + added.Count > 0;
         foreach (var library in deleted)
         {
             _keys.Staged.Delete(SourceKey(library.Name));

@@ -23,15 +23,18 @@ internal sealed class StoredScripts
         (_first, _next, _bytes) = (Varint.Read(state, ref at), Varint.Read(state, ref at), Varint.Read(state, ref at));
     }
 
-    public static bool Contains(Keyspace keys, ReadOnlySpan<byte> hash) =>
-        keys.Find(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax])).Exists;
+    public static bool Contains(Keyspace keys, ReadOnlySpan<byte> hash)
+    {
+        var key = SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]);
+        return keys.Commands.TryReadCode(key, isImmutable: true, out byte[]? source) ? source is not null : keys.Find(key).Exists;
+    }
 
     public static byte[]? Read(Keyspace keys, ReadOnlySpan<byte> hash) =>
-        ScriptKeys.Read(keys, SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]));
+        ScriptKeys.ReadShared(keys, SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]), isImmutable: true);
 
     public static void Add(Keyspace keys, ReadOnlySpan<byte> hash, ReadOnlySpan<byte> source)
     {
-        if (Contains(keys, hash)) return;
+        if (keys.Find(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax])).Exists) return;
         var stored = new StoredScripts(keys);
         while (stored._next - stored._first >= CountMax || stored._bytes + source.Length > BytesMax) stored.RemoveOldest();
         keys.Staged.Put(SourceKey(hash, stackalloc byte[ScriptKeys.LengthMax]), source);

@@ -150,6 +150,7 @@ internal ref struct ConsumerGroup
     /// <summary>Records that the consumer has tried to read or claim, and whether it got entries to acknowledge.</summary>
     public void Touch(scoped ReadOnlySpan<byte> name, Consumer consumer, bool isActive)
     {
+        if (_stream.Keys.Polls.TryNote(_stream.Name, consumer, isActive)) return;
         long now = _stream.Keys.NowMillis;
         var touched = consumer with { SeenAt = now, ActiveAt = isActive ? now : consumer.ActiveAt };
         if (touched != consumer) SaveConsumer(name, touched);

@@ -29,6 +29,8 @@ internal struct StoredStream
 
     public Keyspace Keys { get; }
 
+    public readonly ReadOnlySpan<byte> Name => _collection.Key.Span;
+
     /// <summary>The highest ID that was ever added.</summary>
     public StreamId LastId { get; set; }
 

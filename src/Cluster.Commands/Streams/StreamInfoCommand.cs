@@ -56,7 +56,7 @@ internal static class StreamInfoCommand
             reply.MapHeader(4);
             Field(ref reply, "name"u8, OwnedRange.NameOf(entry));
             Field(ref reply, "pending"u8, group.PendingOf(consumer).Count);
-            Field(ref reply, "idle"u8, Math.Max(0, now - consumer.SeenAt));
+            Field(ref reply, "idle"u8, Math.Max(0, now - call.Keys.Polls.SeenAt(stream.Name, consumer)));
             Field(ref reply, "inactive"u8, consumer.ActiveAt == Consumer.Never ? Consumer.Never : Math.Max(0, now - consumer.ActiveAt));
         }
     }
@@ -99,7 +99,7 @@ internal static class StreamInfoCommand
                 var consumer = Consumer.Of(member);
                 reply.MapHeader(5);
                 Field(ref reply, "name"u8, OwnedRange.NameOf(member));
-                Field(ref reply, "seen-time"u8, consumer.SeenAt);
+                Field(ref reply, "seen-time"u8, stream.Keys.Polls.SeenAt(stream.Name, consumer));
                 Field(ref reply, "active-time"u8, consumer.ActiveAt);
                 WritePending(ref reply, group, group.PendingOf(consumer), most, withOwner: false);
             }

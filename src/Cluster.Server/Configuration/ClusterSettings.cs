@@ -99,6 +99,8 @@ public sealed record ClusterSettings
 
     internal bool ReportsHeap { get; init; }
 
+    internal bool FeedsWholeStrings { get; init; } = true;
+
     /// <summary>0 turns the scrub off.</summary>
     public long ScrubBytesPerSecond { get; init; }
 

@@ -147,6 +147,7 @@ public static class SettingsLoader
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
             Identity = reader.Choice("cluster.identity", ("cluster", Identity.Cluster), ("standalone", Identity.Standalone)),
             ReportsHeap = reader.Choice("cluster.used-memory", ("data", false), ("heap", true)),
+            FeedsWholeStrings = reader.Choice("cluster.feed-large-strings", ("value", true), ("length", false)),
             KeyScope = reader.Choice(
                 "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),
             Secret = SecretOf(reader, out string secretFile),

@@ -65,6 +65,7 @@ internal sealed class HostedShards : NodeShards
             SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
             BalanceLeadersAfter = settings.BalanceLeadersAfter,
             CommitLagMax = settings.CommitLagMax,
+            FeedsWholeStrings = settings.FeedsWholeStrings,
         };
         Threads = storage.Threads with { Scripts = settings.Threads.PlanFor(shards).Scripts };
         _workers = BlockingWorkers.ForNode(Threads);
@@ -84,6 +85,8 @@ internal sealed class HostedShards : NodeShards
 
     /// <summary>The level of the newest topology that this node has adopted. Thread-safe.</summary>
     public required Func<int> FeatureLevel { get; init; }
+
+    public required Func<int> RequiredLevel { get; init; }
 
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
@@ -124,6 +127,8 @@ internal sealed class HostedShards : NodeShards
             AllowsPages = () => FeatureLevel() >= FeatureLevels.Collections,
             AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
             AllowsLevel7 = () => FeatureLevel() >= FeatureLevels.PeerRequests,
+            AllowsLevel8 = () => FeatureLevel() >= FeatureLevels.ClusterState,
+            ExpectsLevel8 = () => RequiredLevel() >= FeatureLevels.ClusterState,
             Regions = NodeRegions.Of(topology.Nodes),
         };
         return ShardActor.Props(services, LocalShardOf(shard, topology)).WithDispatcher(ShardExecutor.DispatcherId);

@@ -39,11 +39,14 @@ internal sealed class LiveTopology : ITopologyView
     int ITopologyView.RequiredLevel =>
         _node is { Shards: not null, Topology: { } topology } ? topology.Content.RequiredLevel : TopologyView.Empty.RequiredLevel;
 
+    /// <summary>What the topology says. The value that is set holds until it says something.</summary>
+    public bool? IsStandalone { get => _node?.Topology?.Content.IsStandalone ?? field; set; }
+
     public Task NewerThanAsync(long epoch, CancellationToken cancellation) =>
         _node is { } node ? node.TopologyNewerThanAsync(epoch).WaitAsync(cancellation) : Task.CompletedTask;
 
     /// <param name="routed">It decides which shards serve, so that CLUSTER SLOTS agrees with MOVED from a move's seal on.</param>
-    private static TopologyView Build(NodeContext node, TopologySnapshot topology, ShardMap routed)
+    private TopologyView Build(NodeContext node, TopologySnapshot topology, ShardMap routed)
     {
         var directory = node.Shards!.Directory;
         var nodes = ImmutableArray.CreateBuilder<NodeView>(topology.Content.Nodes.Length);
@@ -76,6 +79,7 @@ internal sealed class LiveTopology : ITopologyView
             Placement = PlacementView.Of(topology.Content, node.Members, topology.Hears),
             Map = routed.Moves > 0 ? routed : null,
             Move = topology.Content.Layout is { } layout ? MoveProgress.Of(layout, routed, directory) : null,
+            IsStandalone = IsStandalone == true,
             Level = topology.Content.Level,
             RequiredLevel = topology.Content.RequiredLevel,
         };

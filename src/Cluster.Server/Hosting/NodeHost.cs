@@ -127,6 +127,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _storage = NodeStorage.Open(_settings, _logs);
         EventLoops.Count = _storage.Threads.EventLoops;
         var stored = RefuseUnfit(_storage);
+        _topology.IsStandalone = stored?.IsStandalone ?? _settings.Identity == Identity.Standalone;
+        if (_topology.IsStandalone != (_settings.Identity == Identity.Standalone))
+            _log.LogInformation("cluster.identity has no effect, because CLUSTER IDENTITY has chosen the other one");
         _sqlite = new ClusterDatabases(_settings, databases => Monitored(databases));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfDatabases(_sqlite.Alarms, _settings.NodeName));
         _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
@@ -334,6 +337,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
+            RequiredLevel = () => (_node!.Topology?.Content ?? topology).RequiredLevel,
             HasSuccessor = () => !_stopping,
         };
         shards.Adopt(topology.Map);

@@ -58,6 +58,11 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
 
     public string LibraryVersion { get; set; } = "";
 
+    /// <summary>What people know it by, as it was when that was first needed. At most 255 characters of ASCII.</summary>
+    public string Description => field ??= Remote + string.Concat(
+        new (string Field, string Value)[] { ("name", Name), ("lib", LibraryName) }.Where(part => part.Value != "")
+            .Select(part => $" {part.Field}={SampleKey.Printable(part.Value)}"));
+
     public CommandCounts Counts { get; } = new();
 
     /// <summary>The <see cref="CommandSpec.Number"/> of its last command; -1 before the first and after an unknown one.</summary>

@@ -23,6 +23,10 @@ internal sealed partial class RespConnection
 
     public bool HasEnded => _hasEnded;
 
+    /// <summary>A blocked command may wait for ever, so pushes pass it. Those that it causes itself follow its reply.</summary>
+    private bool MayPushesPass => _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax] is { Blocks: true, IsComplete: false }
+        && Blocked is { IsWaiting: true, MayWrite: false };
+
     public Subscriber SubscriberAt(Broker broker) => Subscriber ??= new Subscriber(broker, session, _lane, services);
 
     /// <summary>Counts memory that the node holds for this client. Any thread.</summary>
@@ -76,11 +80,7 @@ internal sealed partial class RespConnection
     private async ValueTask SendPushesAsync(PushQueue pushes, bool flushes)
     {
         bool hasWritten = false;
-        // A blocked command may wait for ever, so pushes pass it.
-        long rounds = _head < Volatile.Read(ref _tail) && _ring[_head % RoundsMax] is { Blocks: true, IsComplete: false } && IsBlocked
-            ? _head + 1
-            : _head;
-        while (pushes.TryTake(rounds, out var segment))
+        while (pushes.TryTake(MayPushesPass ? _head + 1 : _head, out var segment))
         {
             await _sink.WriteAsync(segment.Bytes.AsMemory(0, segment.Length)).ConfigureAwait(false);
             pushes.Release(segment);

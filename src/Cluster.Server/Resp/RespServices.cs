@@ -56,7 +56,12 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     public Routing Routing { get; } = routing;
 
-    public Identity Identity { get; init; }
+    /// <summary>The value that is set holds unless the cluster has committed another.</summary>
+    public Identity Identity
+    {
+        get => Topology.IsStandalone is { } isStandalone ? (isStandalone ? Identity.Standalone : Identity.Cluster) : field;
+        init;
+    }
 
     /// <summary>Where clients connect. A port that the system chooses is known only once the node listens.</summary>
     public Func<(string Host, int Port)> Listener { get; init; } = static () => ("", 0);
@@ -126,6 +131,8 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     internal ErrorCounts Errors { get; } = new();
 
+    internal CrossShardReport CrossShard => field ?? Interlocked.CompareExchange(ref field, new(Audit.Refused), null) ?? field;
+
     /// <summary>What CONFIG SET gave the settings without an effect, by name.</summary>
     internal ConcurrentDictionary<string, string> IgnoredSettings { get; } = new();
 
@@ -140,15 +147,15 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
         {
             if (value?.Router.Broker is { } broker)
             {
-                broker.ScriptsFlushed = Scripts.Clear;
+                broker.ScriptsFlushed = (Action)Scripts.Clear + value.Router.Code.Clear;
                 broker.ScriptAsks = (ref call) =>
                 {
                     if (call.Is(0, "PUBSUB"u8)) PublishCommands.Describe(ref call.Reply, call.Arguments, broker, onAllNodes: true);
                     else call.Reply.Text(InfoCommand.TextOf(new CommandRouter(this, new(0, null, null)), call.Arguments));
                 };
-                // The caller may be on another node. Libraries parse the fields of the entry's client, so a blank one stands in.
-                broker.ScriptDenied = (reason, user, denied) =>
-                    Access.Log.Add(reason.ToString().ToLowerInvariant(), "lua", denied, user, ApplyDefaults(new(0, null, null)));
+                // The caller may be gone or unknown. Libraries parse the fields of the entry's client, so a blank one stands in.
+                broker.ClientDenied = (client, reason, user, denied) => Access.Log.Add(
+                    reason.ToString().ToLowerInvariant(), "lua", denied, user, Clients.Find(client) ?? ApplyDefaults(new(0, null, null)));
             }
 
             _backend = value;

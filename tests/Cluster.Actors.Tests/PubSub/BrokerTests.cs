@@ -50,6 +50,16 @@ public sealed class BrokerTests
     }
 
     [Fact]
+    public void A_flush_of_scripts_is_passed_on_to_a_node_that_its_origin_cannot_reach()
+    {
+        int flushes = 0;
+        _b.ScriptsFlushed = () => flushes++;
+        _a.AdoptScriptFlush(version: 7);
+        Exchange();
+        Assert.Equal(1, flushes);
+    }
+
+    [Fact]
     public void A_costly_pattern_on_another_node_ends_only_its_own_subscriber()
     {
         var costly = new Client();

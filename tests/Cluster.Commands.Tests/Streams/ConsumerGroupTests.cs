@@ -11,6 +11,20 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
+    public void Polls_that_find_nothing_end_the_idle_time_and_write_only_every_five_seconds()
+    {
+        _keys.Run("xreadgroup group g worker streams s >");
+        long written = _keys.WrittenBytes;
+        for (int second = 1; second <= 5; second++)
+        {
+            _keys.TimeOfDay += 1_000_000;
+            Assert.Contains("idle :1000 ", _keys.Run("xinfo consumers s g"));
+            _keys.Run("xreadgroup group g worker streams s >");
+            Assert.Equal(second == 5, _keys.WrittenBytes > written);
+        }
+    }
+
+    [Fact]
     public void Each_entry_goes_to_one_consumer_and_is_pending_until_it_is_acknowledged()
     {
         _keys.Run("xreadgroup group g a count 2 streams s >");

@@ -23,6 +23,7 @@ public class HostedShardsTests
         using var shards = new HostedShards(storage, settings, topology.Lineage, 2, new NodeClocks(new HybridClock(time), 1), time)
         {
             FeatureLevel = () => topology.Level,
+            RequiredLevel = () => topology.RequiredLevel,
         };
         var peers = new NodePeers(time, new LinkDirectory());
 

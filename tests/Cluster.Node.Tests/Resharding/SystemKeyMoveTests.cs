@@ -15,8 +15,17 @@ public sealed class SystemKeyMoveTests : IChildWrites
     private readonly Dictionary<(int Child, string Key), byte[]> _stored = [];
     private readonly SystemKeyMove _move;
 
-    public SystemKeyMoveTests() =>
-        _move = new(ShardMap.Initial(2).WithMoveTo([.. Enumerable.Range(0, 3).Select(shard => KeyRange.Initial(shard, 3))]), this);
+    public SystemKeyMoveTests() => _move = new(Map, this, copiesCode: true);
+
+    private static ShardMap Map => ShardMap.Initial(2).WithMoveTo([.. Enumerable.Range(0, 3).Select(shard => KeyRange.Initial(shard, 3))]);
+
+    [Theory, InlineData("fn/catalog"), InlineData("sc/state")]
+    public void The_one_copy_of_the_code_goes_from_the_first_parent_to_the_first_child(string key)
+    {
+        var move = new SystemKeyMove(Map, this, copiesCode: false);
+        foreach (int parent in Map.Parents) move.Change(parent, ScriptKeys.Of(key), [(byte)parent], isPut: true);
+        Assert.Equal([(2, 0)], _stored.Select(pair => (pair.Key.Child, (int)pair.Value[0])));
+    }
 
     [Fact]
     public void Page_logs_and_journals_follow_their_names()
@@ -83,7 +92,7 @@ public sealed class SystemKeyMoveTests : IChildWrites
     public void Children_get_the_functions_of_the_shard_that_orders_their_changes_also_if_its_number_is_not_the_lowest()
     {
         var split = ShardMap.Initial(2).WithMoveTo([KeyRange.Initial(0, 4), KeyRange.Initial(1, 4), KeyRange.Initial(1, 2)]).Finished;
-        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this);
+        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this, copiesCode: true);
         foreach (int parent in split.Serving) move.Change(parent, ScriptKeys.Of("fn/catalog"), [(byte)parent], isPut: true);
         Assert.Equal([2], Stored(4, "fn/catalog"));
     }

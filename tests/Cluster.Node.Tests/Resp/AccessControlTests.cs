@@ -57,6 +57,26 @@ public class AccessControlTests
         Assert.StartsWith(isAllowed ? "+OK" : "$", await client.CallAsync($"ACL DRYRUN app {command}".Split(' ')));
     }
 
+    [Fact]
+    public async Task A_change_of_its_own_user_holds_for_the_later_commands_of_a_transaction()
+    {
+        await using var node = new OneNode();
+        var app = await node.ConnectAsAppAsync("+@all ~*");
+        foreach (string command in new[] { "MULTI", "INCR a", "ACL SETUSER app -incr", "INCR a" }) await app.CallAsync(command.Split(' '));
+        Assert.StartsWith("*3|:1|+OK|-NOPERM", await app.CallAsync("EXEC"));
+    }
+
+    [Theory, InlineData("ACL SETUSER app on", true), InlineData("CONFIG SET timeout 9", true)]
+    [InlineData("CONFIG SET notify-keyspace-events KEA", false)]
+    public async Task A_transaction_with_a_setting_that_cannot_take_effect_in_its_place_does_nothing(string change, bool isShared)
+    {
+        await using var node = new OneNode();
+        if (isShared) node.Services.Share = _ => throw new InvalidOperationException("the change was sent");
+        foreach (string command in new[] { "MULTI", change, "INCR a" }) await node.CallAsync(command);
+        Assert.EndsWith("send that command before MULTI", await node.CallAsync("EXEC"));
+        Assert.Equal(":0", await node.CallAsync("EXISTS a"));
+    }
+
     [Theory]
     [InlineData("READWRITE")]
     [InlineData("READONLY")]

@@ -21,7 +21,7 @@ internal sealed class LiveShards : IAsyncDisposable
     private readonly List<LocalShard> _locals = [];
     private readonly ShardServices _services;
 
-    public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null)
+    public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null, bool copiesCode = false)
     {
         var settings = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(200), WriteTimeout = TimeSpan.FromSeconds(30) };
         _services = new ShardServices
@@ -36,6 +36,7 @@ internal sealed class LiveShards : IAsyncDisposable
             Transfers = new NodeTransfers(TimeProvider.System),
             Hybrid = new HybridClock(TimeProvider.System),
             Time = TimeProvider.System,
+            ExpectsLevel8 = () => !copiesCode,
         };
         Directory.CreateDirectory(Path.Combine(_folder.Path, "shards"));
         var environment = StorageEnvironment.ForProcess(_writers);
@@ -75,6 +76,8 @@ internal sealed class LiveShards : IAsyncDisposable
     public ShardStore StoreOf(int shard) => _locals[shard].Store;
 
     public RespClient Connect() => new(Backend);
+
+    public Task StopAsync(int shard) => _actors[shard].GracefulStop(TimeSpan.FromSeconds(20), StopShard.Instance);
 
     public async ValueTask DisposeAsync()
     {

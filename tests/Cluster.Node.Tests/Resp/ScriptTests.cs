@@ -15,7 +15,7 @@ public sealed class ScriptTests : IAsyncLifetime
     /// <summary>One of each shard.</summary>
     private static readonly string[] Keys = ["b", "a"];
 
-    private readonly LiveShards _live = new(2);
+    private readonly LiveShards _live = new(2, copiesCode: true);
     private readonly RespClient _client;
     private readonly RespClient _other;
 

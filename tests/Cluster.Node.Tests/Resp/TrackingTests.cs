@@ -14,6 +14,20 @@ public sealed class TrackingTests : NodeClients
     }
 
     [Fact]
+    public async Task The_invalidation_that_a_woken_command_causes_follows_its_reply()
+    {
+        var cache = await ConnectAsync("HELLO 3", "CLIENT TRACKING ON");
+        for (int round = 0; round < 50; round++)
+        {
+            await RunAsync(cache, "LLEN done");
+            await cache.SendAsync("BLMOVE jobs done LEFT LEFT 0\r\n");
+            Assert.True(SpinWait.SpinUntil(() => Main.Services.Clients.All.Any(client => client.Connection!.IsBlocked), 20_000));
+            await RunAsync(Main, "RPUSH jobs job");
+            Assert.Equal(["job", "invalidate done"], await WordsAsync(cache, 2));
+        }
+    }
+
+    [Fact]
     public async Task A_cache_that_begins_during_a_long_script_learns_of_its_swap_of_databases()
     {
         const string Script = "redis.call('swapdb', 0, 1) while redis.call('pubsub', 'numsub', 'end')[2] == 0 do end return 1";

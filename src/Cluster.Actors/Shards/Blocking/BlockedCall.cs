@@ -64,6 +64,9 @@ public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCal
     /// <summary>The try in flight.</summary>
     internal CommandBatch? Try { get; set; }
 
+    /// <summary>The try in flight can take an element, and follows no outage. Any thread.</summary>
+    internal bool MayWrite { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The last try, if an outage has failed it.</summary>
     internal CommandBatch? Failed { get; set; }
 

@@ -33,6 +33,8 @@ internal sealed partial class BlockedClients
         var client = call.Batch!;
         var batch = NewBatch(call);
         (batch.Session, batch.Policy, batch.Database) = (client.Session, client.Policy, client[0].Database);
+        if (services.Router.Map.IsMoving) batch.Client = client.Client;
+        call.MayWrite = client.HasWrite && call.Failed is null;
         var flags = client[0].Flags | CommandFlags.Try | (NeedsLastTry(call) ? CommandFlags.LastTry : 0);
         var header = new TryHeader(call.Id, call.Ticket);
         batch.Add(client[0].Kind, MemoryMarshal.AsBytes(new ReadOnlySpan<TryHeader>(in header)), call.Replaced ?? client.Value(0), flags);
@@ -71,6 +73,7 @@ internal sealed partial class BlockedClients
 
         call.HasTimedOut |= _clock.Now >= call.Deadline;
         if (IsOver(call) && Conclude(call)) return;
+        call.MayWrite = false;
         if (call.MarkWaiting() && call.Deadline != long.MaxValue) _deadlines.Add(call);
         if (call.Failed is null && (call.IsDue || IsOver(call))) Retry(call, _woken);
         else if (call.Failed is not null || call.Epoch < _epoch || call.Epoch == 0) Retry(call, _unregistered);

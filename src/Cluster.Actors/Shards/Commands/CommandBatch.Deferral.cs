@@ -75,6 +75,7 @@ public sealed partial class CommandBatch
         var rest = Rent();
         rest.ReadOnly = ReadOnly;
         rest.NoTouch = NoTouch;
+        rest.Client = Client;
         rest.MaxStalenessMicros = MaxStalenessMicros;
         rest.Policy = Policy;
         rest.Session = Session;

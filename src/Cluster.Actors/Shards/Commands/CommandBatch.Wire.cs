@@ -13,7 +13,7 @@ namespace Cluster.Actors.Shards;
 /// Flag bits: 0 read only, 1 a stamp follows the count, 2 an earlier attempt may have appended it, 3 the client named the write,
 /// 4 each command's lengths are followed by `u8 database`, 6 its reads touch no key.
 /// Only the first command has the <see cref="ReplyAllowance"/>; the others have 0. A node that predates it defers nothing.
-/// With flag bit 7 the context of a trace comes right before the commands (feature level 7).
+/// Before the commands come the context of a trace with flag bit 7 (feature level 7), then a <see cref="ClientLabel"/> with bit 5.
 /// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in order.
 /// </summary>
 public sealed partial class CommandBatch
@@ -25,6 +25,7 @@ public sealed partial class CommandBatch
     private const byte MayBeAppendedFlag = 4;
     private const byte ExplicitFlag = 8;
     private const byte DatabasesFlag = 16;
+    private const byte ClientFlag = 32;
     private const byte NoTouchFlag = 64;
 
     /// <summary>16 session id, i64 sequence.</summary>
@@ -36,7 +37,7 @@ public sealed partial class CommandBatch
     private int TraceBytes => Trace is { Travels: true } ? WriteTrace.ContextBytes : 0;
 
     public int EncodedCommandsBytes =>
-        CommandsHeaderBytes + TraceBytes + (HasStamp ? StampBytes : 0) + Count * CommandBytes + _arguments.Length;
+        CommandsHeaderBytes + TraceBytes + Client.Bytes + (HasStamp ? StampBytes : 0) + Count * CommandBytes + _arguments.Length;
 
     private int CommandBytes => DatabaseOffset + (_hasDatabases ? 1 : 0);
 
@@ -70,6 +71,7 @@ public sealed partial class CommandBatch
         BinaryPrimitives.WriteUInt16LittleEndian(to[2..], (ushort)Policy.Count);
         BinaryPrimitives.WriteInt32LittleEndian(to[4..], Count);
         if (TraceBytes > 0) to[0] |= TraceFlag;
+        if (Client.Bytes > 0) to[0] |= ClientFlag;
         to = to[CommandsHeaderBytes..];
         if (HasStamp)
         {
@@ -79,7 +81,8 @@ public sealed partial class CommandBatch
         }
 
         if (TraceBytes > 0) Trace!.WriteContext(to);
-        to = to[TraceBytes..];
+        if (Client.Bytes > 0) Client.Write(to[TraceBytes..]);
+        to = to[(TraceBytes + Client.Bytes)..];
         for (int i = 0; i < Count; i++)
         {
             ref var command = ref _commands[i];
@@ -147,7 +150,8 @@ public sealed partial class CommandBatch
         from = from[CommandsHeaderBytes..];
         if ((flags & StampFlag) != 0) ReadStamp(ref from);
         if ((flags & TraceFlag) != 0) ReadTrace(ref from);
-        flags &= TraceFlag - 1;
+        if ((flags & ClientFlag) != 0) Client = ClientLabel.Read(ref from);
+        flags &= ~(TraceFlag | ClientFlag);
         MayBeAppended = (flags & MayBeAppendedFlag) != 0;
         IsExplicit = (flags & ExplicitFlag) != 0;
         if (flags > 15 || (!HasStamp && flags > ReadOnlyFlag)) throw new CommandFormatException($"a batch has unknown flags {flags}");

@@ -89,6 +89,9 @@ public sealed partial class CommandBatch
     /// <summary>Null unless it is sampled. Set before submission (B1).</summary>
     internal WriteTrace? Trace { get; set; }
 
+    /// <summary>Set before submission (B1).</summary>
+    internal ClientLabel Client { get; set; }
+
     public ref readonly Command this[int index] => ref CommandAt(index);
 
     public static CommandBatch Rent()
@@ -231,6 +234,7 @@ public sealed partial class CommandBatch
         Shard = 0;
         Progress = default;
         Trace = null;
+        Client = default;
         ArgumentsAt = null;
         MissingArguments = 0;
         ResetSession();

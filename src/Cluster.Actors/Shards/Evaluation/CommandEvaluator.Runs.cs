@@ -80,6 +80,7 @@ internal sealed partial class CommandEvaluator
             int last = end - 1;
             own = AppendStaged(batch, last, Runner, own, isRun: true);
             if (batch.IsRefused(last)) return Drop();
+            _staged.Nested.ReportDenials(batch);
             if (batch[last].AppendedLsn != 0) batch.ShareRecord(from, last);
             // A command that may have seen an earlier one's write has seen pending data. It waits for the commit under every policy.
             if (_staged.HasReadWrites) own = own.And(ReplyDependency.Look(new Lsn(batch[last].AppendedLsn)));

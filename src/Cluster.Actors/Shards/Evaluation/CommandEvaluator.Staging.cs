@@ -22,6 +22,7 @@ internal sealed partial class CommandEvaluator
     {
         Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
         var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
+        keys.Nested.Code = Code;
         (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
         (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
         bool pagesStrings = Keyspace.PagesStrings();
@@ -52,19 +53,22 @@ internal sealed partial class CommandEvaluator
     {
         var watches = ReplyDependency.None;
         if (batch[index].Kind == CommandKind.Transaction && !AreWatchesUnchanged(batch, index, ref watches)) return watches;
-        if (finished?.Index == index && finished.KeysVersion == _store.KeysVersion
+        if (finished?.Index == index && finished.KeysVersion == _store.KeysVersion && !finished.Runner.Staged.Nested.AwaitsCode
             && finished.Runner.Staged.Keyspace.PagesStrings() == Keyspace.PagesStrings())
         {
             var looked = watches.And(ReplyDependency.Look(Lsn.None));
             if (!Limiter.HasRoom(batch, index, finished.StandIn.ReplyLength)) return ReplyDependency.None;
             batch.CopyReply(index, finished.StandIn, 0);
+            finished.Runner.Staged.Nested.ReportDenials(batch);
             return batch.IsRefused(index) ? ReplyDependency.None : AppendStaged(batch, index, finished.Runner, looked);
         }
 
         Runner.Open(KeyView.Newest, batch, CommandTime, _fetched);
         try
         {
-            return Runner.TryRun(batch, index, out var own) ? AppendStaged(batch, index, Runner, watches.And(own)) : ReplyDependency.None;
+            bool hasRun = Runner.TryRun(batch, index, out var own);
+            if (!batch.IsDeferred(index)) _staged.Nested.ReportDenials(batch);
+            return hasRun ? AppendStaged(batch, index, Runner, watches.And(own)) : ReplyDependency.None;
         }
         finally
         {
@@ -80,7 +84,7 @@ internal sealed partial class CommandEvaluator
         {
             from.Staged.Accesses.Apply(hasRecord: false);
             KeepWithoutRecord(batch, from.Staged.Events);
-            return from.Staged.Events.HasDenial ? dependency.And(ReplyDependency.Look(_store.LastLsn)) : dependency;
+            return dependency;
         }
 
         // A page for the replies must not share a record with the system keys of stored scripts.
@@ -95,7 +99,8 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.None;
         }
 
-        var session = isWrite ? _sessions.Write(batch, index, (from.HasCalled || AllowsPages()) && !isSystem ? writes : null) : default;
+        bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
+        var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
         var result = writes.Operations.IsEmpty
             ? _store.AppendReply(_term, _store.Stamp(_clock), session)
             : _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes);

@@ -73,6 +73,11 @@ internal sealed partial class CommandEvaluator
     /// <inheritdoc cref="ShardServices.AllowsPages"/>
     public Func<bool> AllowsPages { get => _sessions.AllowsPages; init => _sessions.AllowsPages = value; }
 
+    /// <inheritdoc cref="SessionRecords.AllowsQuotes"/>
+    public Func<bool> AllowsQuotes { init => _sessions.AllowsQuotes = value; }
+
+    public CodeReader? Code { get; init => field = _staged.Nested.Code = value; }
+
     /// <inheritdoc cref="StagedKeys.TurnSteps"/>
     public long TurnSteps { get => _staged.TurnSteps; set => _staged.TurnSteps = value; }
 
@@ -103,8 +108,8 @@ internal sealed partial class CommandEvaluator
 
         int from = began;
         if (from == 0 && Move?.TryAnswerNamed(batch) == true) return new(batch.Count, dependency, cold);
-        if (from == 0 && batch.HasStamp && Resume(batch, ref from, ref dependency) is { } replies)
-            return new(0, dependency, cold, Need.Values, replies);
+        if (from == 0 && batch.HasStamp && !TryResume(batch, ref from, ref dependency, out var replies))
+            return new(0, dependency, cold, replies is null ? Need.Log : Need.Values, replies);
         if (Move is { IsSealed: true })
         {
             // Only after the session has shown what an earlier attempt applied.
@@ -173,20 +178,20 @@ internal sealed partial class CommandEvaluator
             : dependency;
     }
 
-    /// <summary>Skips what an earlier attempt has applied. Returns the fetch for its replies, if they are on disk.</summary>
-    private ValueFetch? Resume(CommandBatch batch, ref int from, ref ReplyDependency dependency)
+    /// <summary>Skips what an earlier attempt has applied. False if its replies wait for that fetch, or else for a commit.</summary>
+    private bool TryResume(CommandBatch batch, ref int from, ref ReplyDependency dependency, out ValueFetch? wanted)
     {
+        wanted = null;
         if (batch.MayBeAppended) Runner.Open(KeyView.Newest, batch, CommandTime, _fetched);
         try
         {
             from = _sessions.Resume(batch, ref dependency);
-            return null;
+            return true;
         }
         catch (CommandInterruptedException)
         {
-            var wanted = _staged.TakeMissing()!;
-            _fetched?.TryAddUsedTo(wanted);
-            return wanted;
+            if ((wanted = _staged.TakeMissing()) is not null) _fetched?.TryAddUsedTo(wanted);
+            return false;
         }
         finally
         {
@@ -197,7 +202,8 @@ internal sealed partial class CommandEvaluator
     /// <summary>An interrupted command starts again, so the next fetch must hold what it has read from the last one too.</summary>
     private (Need, ValueFetch?) NeedOf(CommandBatch batch, int index)
     {
-        if (batch[index].Kind == CommandKind.FlushAll) return (Need.Space, null);
+        if (batch[index].Kind == CommandKind.FlushAll) return (Need.Log, null);
+        if (_staged.Nested.AwaitsCode) return (Need.Code, null);
         var wanted = _staged.TakeMissing();
         bool isTransaction = batch[index].Kind == CommandKind.Transaction;
         if (wanted is not null && _fetched?.TryAddUsedTo(wanted) != false

@@ -46,7 +46,7 @@ internal sealed class CommandRunner(StagedKeys staged, ReplyLimiter limiter, Act
         try
         {
             TryRun(batch, index, out _);
-            if (staged.Events.HasDenial) return false; // Only a leader reports events.
+            staged.Nested.ReportDenials(batch);
             staged.Accesses.Apply(hasRecord: false);
             return true;
         }

@@ -11,8 +11,11 @@ internal enum Need
     /// <summary>The steps of this turn are spent, or writes are throttled.</summary>
     Turn,
 
-    /// <summary>A FLUSHDB waits until the sweep has emptied a space.</summary>
-    Space,
+    /// <summary>The log has to advance: until the sweep has emptied a space for FLUSHDB, or the record of a retry is committed.</summary>
+    Log,
+
+    /// <summary>A script or function is being read from the first shard.</summary>
+    Code,
 
     Values,
 

@@ -30,9 +30,10 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>Orders it among the first batches of all lanes, in µs. Time behind a batch of its own lane does not count.</summary>
     public long WaitsSince { get; set; } = batch.Progress.SubmittedAt;
 
-    public bool AwaitsRepair { get; set; }
+    /// <summary>It waits for a repair, or for code from the first shard.</summary>
+    public bool IsSuspended { get; set; }
 
-    public bool IsReady => !AwaitsRepair && Fetch is null or { IsDone: true };
+    public bool IsReady => !IsSuspended && Fetch is null or { IsDone: true };
 
     /// <summary>An earlier batch of its lane was served while it waited.</summary>
     public bool FollowsProgress { get; set; }

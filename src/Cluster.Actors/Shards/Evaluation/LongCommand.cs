@@ -19,6 +19,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         (Index, KeysVersion, _mailbox) = (index, keysVersion, mailbox);
         Runner = new CommandRunner(keys, limiter, fault => Failure = fault) { Gate = gate };
         StandIn.AddCopy(batch, index);
+        (StandIn.Client, StandIn.Progress.SubmittedAt) = (batch.Client, batch.Progress.SubmittedAt);
     }
 
     public CommandRunner Runner { get; }
@@ -61,7 +62,8 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         catch (Exception e)
         {
             // Anything can be thrown once the shard has given it up: the keys change under it then, or the store closes.
-            Failure = e;
+            // One that lacks a script starts again on the actor.
+            if (!Runner.Staged.Nested.AwaitsCode) Failure = e;
             StandIn.SetError(0, ShardErrors.Failed);
         }
 

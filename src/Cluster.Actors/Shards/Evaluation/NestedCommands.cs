@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Actors.PubSub;
 using Cluster.Storage.Keys;
 
@@ -6,7 +7,11 @@ namespace Cluster.Actors.Shards;
 /// <summary>Runs the commands that a script calls, within its staged evaluation.</summary>
 internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
 {
+    /// <summary>ACL LOG shows no more of one evaluation's denials, or of a denied name's bytes.</summary>
+    private const int LoggedMax = 1024;
+
     private readonly List<int> _keys = [];
+    private readonly List<(DenialReason Reason, byte[] User, byte[] Denied)> _denials = [];
     private Permissions? _caller;
     private byte[] _encodedCaller = [];
     private ReviewedCommand _reviewed;
@@ -16,10 +21,16 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
 
     public MoveGate? Move { get; set; }
 
+    /// <summary>Null in the first shard.</summary>
+    public CodeReader? Code { get; set; }
+
+    /// <summary>The command was interrupted, because its script or function has not come from the first shard yet.</summary>
+    public bool AwaitsCode { get; set; }
+
     public bool IsReviewed => Move is { Phase: MovePhase.Moving };
 
     /// <summary>The running command needs those keys, which it may not have declared.</summary>
-    public void Review(KeyRange keys) => Move?.Review(ref _reviewed, keys);
+    public void Review(KeyRange keys, ReadOnlySpan<byte> key) => Move?.Review(ref _reviewed, keys, key);
 
     /// <summary>A client's command begins. Those in a transaction or script run in its shard, whatever their own keys are.</summary>
     public void Begin(CommandBatch batch, int index) => _reviewed = new ReviewedCommand(batch, index);
@@ -73,6 +84,22 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
         else call.Fail("LOADING the node that runs the script does not serve clients yet"u8);
     }
 
+    /// <summary>For a run that has come to its end, also by a limit or a kill. An interrupted one would report them twice.</summary>
+    public void ReportDenials(CommandBatch batch)
+    {
+        foreach (var (reason, user, denied) in _denials) staged.Events.Broker?.Deny(batch.Client, reason, user, denied);
+    }
+
+    public void ForgetDenials() => _denials.Clear();
+
+    bool IShardCommands.TryReadCode(ReadOnlySpan<byte> key, bool isImmutable, out byte[]? value)
+    {
+        value = null;
+        if (Code is not { IsNeeded: true }) return false;
+        AwaitsCode = !Code.TryRead(key, _reviewed.Batch, isImmutable, out value);
+        return AwaitsCode ? throw new CommandInterruptedException() : true;
+    }
+
     /// <summary>If it returns null, it leaves the command's keys in the list.</summary>
     private string? RefusalOf(DataCommand command, CommandArguments arguments)
     {
@@ -81,7 +108,8 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
             string reason = denial.Describe(_caller.User, arguments, namesObject: false);
             if (denial.Reason == DenialReason.SortPattern) return "ERR " + reason;
             var denied = denial.Argument == 0 ? denial.Command.NameBytes : arguments[denial.Argument];
-            staged.Events.NoteDenial(denial.Reason, _caller.User, denied);
+            if (_denials.Count < LoggedMax)
+                _denials.Add((denial.Reason, Encoding.Latin1.GetBytes(_caller.User), [.. denied[..Math.Min(denied.Length, LoggedMax)]]));
             return "ERR ACL failure in script: " + reason;
         }
 

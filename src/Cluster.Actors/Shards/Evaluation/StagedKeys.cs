@@ -54,6 +54,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         Accesses = new StagedAccesses(store);
         Table = new StagedDatabases(store.Databases, Writes);
         Nested = new NestedCommands(this);
+        Quotes = new ReplyQuotes(store, this);
         Keyspace = new Keyspace(this, Nested);
     }
 
@@ -68,6 +69,8 @@ internal sealed partial class StagedKeys : IStagedKeys
     public Keyspace Keyspace { get; }
 
     public NestedCommands Nested { get; }
+
+    public ReplyQuotes Quotes { get; }
 
     public int Shard { get; private set; }
 
@@ -123,7 +126,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         (_ownerLsn, _owners, _steps, _readBytes, Seen) = (_store.LastLsn.Value + 1, 0, 0, 0, Lsn.None);
         _database = _space = 0;
         Table.Open(view);
-        HasReadStringPages = false;
+        HasReadStringPages = Nested.AwaitsCode = false;
     }
 
     public void Close()
@@ -134,6 +137,8 @@ internal sealed partial class StagedKeys : IStagedKeys
         Writes.Clear();
         Events.Clear();
         Accesses.Clear();
+        Quotes.Clear();
+        Nested.ForgetDenials();
     }
 
     /// <summary>After an interruption: the value that was not in memory. Null if the command ran out of steps.</summary>
@@ -206,20 +211,20 @@ internal sealed partial class StagedKeys : IStagedKeys
 
     /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
     /// <param name="hash">The key's, if the caller has it.</param>
-    private bool TryCopy(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null)
+    private bool TryCopy(
+        ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null, bool mayBeOld = false)
     {
         if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
+        Quotes.NoteRead(key, offset, to.Length);
         if (StagedWrites.Holds(location))
         {
             Writes.ValueOf(location).Slice(offset, to.Length).CopyTo(to);
             return true;
         }
 
-        var outcome = _view == KeyView.Frozen ? ReadFromDisk(key, location, offset, to)
-            : offset == 0 ? _store.ReadWholeFromMemory(hash ?? _store.HashOf(key), location, key, to, isNewest: _view == KeyView.Newest)
-            : _store.ReadRangeFromMemory(location, key, offset, to, out _);
-        if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
-            outcome = _fetched?.TryCopy(location, key, to, offset) ?? outcome;
+        var outcome = _view == KeyView.Frozen
+            ? ReadFromDisk(key, location, offset, to)
+            : ReadFromMemory(key, location, offset, to, hash, isNewest: _view == KeyView.Newest && !mayBeOld);
         if (outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return outcome == ValueReadOutcome.Copied;
         throw Missing(key, location, offset, to.Length);
     }
@@ -232,12 +237,14 @@ internal sealed partial class StagedKeys : IStagedKeys
     }
 
     public bool Owns(ReadOnlySpan<byte> key) =>
-        !Command.IsReserved(key) && (Nested.IsReviewed ? Covers(KeyRange.OfKey(_database, key)) : Range.Owns(_database, key));
+        !Command.IsReserved(key) && (Nested.IsReviewed ? Covers(KeyRange.OfKey(_database, key), key) : Range.Owns(_database, key));
 
-    public bool Covers(KeyRange keys)
+    public bool Covers(KeyRange keys) => Covers(keys, key: default);
+
+    private bool Covers(KeyRange keys, ReadOnlySpan<byte> key)
     {
         bool isCovered = Range.Contains(keys);
-        if (isCovered) Nested.Review(keys);
+        if (isCovered) Nested.Review(keys, key);
         return isCovered;
     }
 
@@ -267,6 +274,7 @@ internal sealed partial class StagedKeys : IStagedKeys
         if (_view == KeyView.Newest && !Writes.TryFind(hash, out _) && _store.TryReadCachedPage(hash, key, to))
         {
             Keyspace.Spend(10 + (to.Length - before) / 1024);
+            Quotes.NoteRead(key, 0, to.Length - before);
             return true;
         }
 
@@ -291,10 +299,26 @@ internal sealed partial class StagedKeys : IStagedKeys
     }
 
     /// <summary>Needs memory for the range and for its copy in a reply. Returns false if another key has the same hash.</summary>
-    public bool TryBorrow(scoped ReadOnlySpan<byte> key, ValueLocation location, int offset, int length, out Span<byte> value)
+    /// <param name="mayBeOld">The key may have another value by now, so the cache must not take this one for its newest (S26).</param>
+    public bool TryBorrow(
+        scoped ReadOnlySpan<byte> key, ValueLocation location, int offset, int length, out Span<byte> value, bool mayBeOld = false)
     {
         value = BorrowRoom(length);
-        return length == 0 || TryCopy(key, location, offset, value);
+        return length == 0 || TryCopy(key, location, offset, value, hash: null, mayBeOld);
+    }
+
+    /// <summary>A range of what a stored key holds after these writes, if it has one and that is in memory. On the actor.</summary>
+    public bool TryPeek(scoped ReadOnlySpan<byte> key, int offset, int length, out ReadOnlySpan<byte> value)
+    {
+        var hash = _store.HashOf(key);
+        bool isStaged = Writes.TryFind(hash, out var lookup);
+        var place = (isStaged ? lookup : _store.Find(hash)).Location;
+        value = default;
+        if (place.ValueLength(key.Length) < offset + length) return false;
+        _borrowed.Reset();
+        var copy = isStaged ? default : _borrowed.Reserve(length);
+        value = isStaged ? Writes.ValueOf(place).Slice(offset, length) : copy;
+        return isStaged || ReadFromMemory(key, place, offset, copy, hash, isNewest: true) == ValueReadOutcome.Copied;
     }
 
     public Span<byte> BorrowRoom(int length)
@@ -440,6 +464,16 @@ internal sealed partial class StagedKeys : IStagedKeys
         if (TryReadHead(key, lookup, head)) PageRange.OfHead(head).Discard(this);
     }
 
+    private ValueReadOutcome ReadFromMemory(
+        ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash, bool isNewest)
+    {
+        var outcome = offset == 0
+            ? _store.ReadWholeFromMemory(hash ?? _store.HashOf(key), location, key, to, isNewest)
+            : _store.ReadRangeFromMemory(location, key, offset, to, out _);
+        bool isMissing = outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone;
+        return (isMissing ? _fetched?.TryCopy(location, key, to, offset) : null) ?? outcome;
+    }
+
     /// <summary>A merge may move the value between the lookup and the read.</summary>
     private ValueReadOutcome ReadFromDisk(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to)
     {
@@ -454,19 +488,5 @@ internal sealed partial class StagedKeys : IStagedKeys
             if (!moved.Found || moved.Location == location) throw new ValueGoneException();
             location = moved.Location;
         }
-    }
-
-    /// <summary>Numbers that no client can predict, because they come from the store's keyed hash. A simulation repeats them.</summary>
-    private sealed class SecretRandom(ShardStore store, long counter) : Random
-    {
-        public override long NextInt64()
-        {
-            counter++;
-            return (long)(store.HashOf(System.Runtime.InteropServices.MemoryMarshal.AsBytes([counter])).Low >> 1);
-        }
-
-        public override int Next() => (int)(NextInt64() % int.MaxValue);
-
-        protected override double Sample() => (NextInt64() >> 10) / (double)(1L << 53);
     }
 }

@@ -27,6 +27,7 @@ internal sealed class BatchExecutor(
 
     private readonly Leadership _leadership = context.Leadership;
     private readonly HeldBatches _held = new();
+    private readonly List<HeldBatch> _awaitingCode = [];
 
     /// <summary>Stays set if the evaluation throws.</summary>
     private CommandBatch? _evaluating;
@@ -261,7 +262,13 @@ internal sealed class BatchExecutor(
 
     private void Fetch(HeldBatch held, Need need, ValueFetch? wanted)
     {
-        if (need is Need.Turn or Need.Space) return;
+        if (need == Need.Code)
+        {
+            held.IsSuspended = true;
+            _awaitingCode.Add(held);
+        }
+
+        if (need is Need.Turn or Need.Log or Need.Code) return;
         _held.SetFetch(held, null);
         if (held.Batch is { Owner: CombinedBatch, MayBeAppended: false })
         {
@@ -295,12 +302,12 @@ internal sealed class BatchExecutor(
     /// <summary>The next command has met damage and changed nothing. It runs again after the repair, or it alone fails.</summary>
     private void AwaitRepair(HeldBatch held, DamageNotice damage)
     {
-        held.AwaitsRepair = context.RepairWaits.TryAdd(damage, () =>
+        held.IsSuspended = context.RepairWaits.TryAdd(damage, () =>
         {
-            held.AwaitsRepair = false;
+            held.IsSuspended = false;
             if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
         });
-        if (held.AwaitsRepair) return;
+        if (held.IsSuspended) return;
         if (damage.Range is not null) RejectRest(held, ShardErrors.ReadersBusy);
         else if (held.Batch.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
         else held.Batch.SetError(held.Next, ShardErrors.Damaged);
@@ -308,6 +315,12 @@ internal sealed class BatchExecutor(
 
     private void ResumeLanes()
     {
+        if (_awaitingCode.Count > 0 && evaluator.Code!.TakeArrival())
+        {
+            foreach (var held in _awaitingCode) held.IsSuspended = false;
+            _awaitingCode.Clear();
+        }
+
         foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
     }
 
@@ -315,7 +328,7 @@ internal sealed class BatchExecutor(
     {
         while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch)
             && (!held.Batch.HasWrite || throttle.MayWrite()))
-            if (Resume(held, finished: null) == Need.Space) return;
+            if (Resume(held, finished: null) == Need.Log) return;
     }
 
     /// <param name="finished">The result of its next command, if that has run on a worker.</param>

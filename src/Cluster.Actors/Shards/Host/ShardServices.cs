@@ -56,6 +56,12 @@ public sealed record ShardServices
     /// <summary>Whether every node can read the formats of feature level 7. Thread-safe.</summary>
     internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 
+    /// <summary>Likewise for level 8.</summary>
+    internal Func<bool> AllowsLevel8 { get; init; } = static () => true;
+
+    /// <summary>Whether some node may be at level 8 already, although this one has not learned that (M9). Thread-safe.</summary>
+    internal Func<bool> ExpectsLevel8 { get; init; } = static () => true;
+
     /// <summary>Seeds of election timeouts. Thread-safe.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));
 

@@ -41,6 +41,9 @@ public sealed record ShardSettings
     /// <summary>An idle shard proves at this interval that its archive is complete. Zero disables that.</summary>
     public TimeSpan TimeRecordInterval { get; init; }
 
+    /// <summary>While a shard has a change feed, each change of a string logs its whole value.</summary>
+    internal bool FeedsWholeStrings { get; init; } = true;
+
     /// <summary>The node archives the shards that it leads.</summary>
     internal bool IsArchived { get; init; }
 

@@ -116,15 +116,21 @@ internal sealed class MoveGate
         Committed == MovePhase.Moving && MapAfter() is { } map && ObjectionTo(batch, map) is not null;
 
     /// <summary>The command needs those keys, which it may not have declared. A worker may call it too: it only sets a text.</summary>
-    public void Review(ref ReviewedCommand command, KeyRange keys)
+    /// <param name="key">Its name, if it is only one.</param>
+    public void Review(ref ReviewedCommand command, KeyRange keys, ReadOnlySpan<byte> key)
     {
         if (MapToReview() is not { } map) return;
         var (batch, index, known) = command;
         var use = (known ?? UseOf(batch, index, map)).With(keys);
         command = command with { Use = use };
-        if (use.Shard is { } shard && (!shard.Contains(keys) || NeedsLuck(use.Slot, use.Databases, map)))
-            Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard";
+        if (use.Shard is not { } shard || (shard.Contains(keys) && !NeedsLuck(use.Slot, use.Databases, map))) return;
+        Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard"
+            + (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}") + Details(batch, index, map);
     }
+
+    private static string Details(CommandBatch batch, int index, ShardMap map) =>
+        (CommandHome.SampleOf(batch, index, map) is [_, ..] keys ? $"; its keys include {string.Join<SampleKey>(", ", keys)}" : "")
+        + (batch.Client.Text is { } client ? $"; the client is {client}" : "");
 
     private string? ObjectionTo(CommandBatch batch, ShardMap map)
     {
@@ -137,7 +143,7 @@ internal sealed class MoveGate
                     ? (slot < 0 ? "keys of different hash slots" : "keys of different databases")
                 : null;
             if (keys is not null && CommandHome.NameOf(batch, i) is { } name)
-                return $"a client has sent {name} with {keys} (database {CommandHome.DatabaseOf(batch, i)})";
+                return $"a client has sent {name} with {keys} (database {CommandHome.DatabaseOf(batch, i)}){Details(batch, i, map)}";
         }
 
         return null;

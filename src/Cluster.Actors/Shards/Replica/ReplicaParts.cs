@@ -27,10 +27,13 @@ internal sealed class ReplicaParts
             StepsMax = services.Settings.ActorStepsMax,
             AllowsPages = services.AllowsPages,
             AllowsEndBuffers = services.AllowsEndBuffers,
+            AllowsQuotes = services.AllowsLevel8,
+            Code = shard == ShardId.Meta || services.Router.Map[shard].Keys.Owns(0, 0) ? null : new CodeReader(services, mailbox),
         };
         (evaluator.Keyspace.AllowsLevel7, evaluator.Keyspace.StringPageBits) = (services.AllowsLevel7, services.Settings.StringPageBits);
         evaluator.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
-        evaluator.Keyspace.PagesStrings = () => services.AllowsLevel7() && !PagedStrings.HasFeed(store);
+        evaluator.Keyspace.PagesStrings =
+            () => services.AllowsLevel7() && !(services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
@@ -57,7 +60,7 @@ internal sealed class ReplicaParts
         Sweep = new ExpirySweep(store, services.Hybrid, evaluator.Watched, Events, services.Workers, mailbox);
         Pages = new PageSweep(context, evaluator.RecentReplies);
         Fields = new FieldSweep(store, services.Hybrid, services.QueueOf(shard));
-        Evictor = new Evictor(context, services.Directory, evaluator.Watched, Events, Throttle);
+        Evictor = new Evictor(context, services.Directory, evaluator.Watched, Events, Throttle, services.Hybrid);
         Repair = new ExpiryRepair(store, services.Hybrid, evaluator.Watched, services.Workers, mailbox, journal);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(context, services.Hybrid, Parking);

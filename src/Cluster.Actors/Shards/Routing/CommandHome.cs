@@ -31,6 +31,14 @@ internal static class CommandHome
         return OfKeys(batch, index, map: null, ref databases);
     }
 
+    /// <summary>Some of the keys that it declares.</summary>
+    public static SampleKey[] SampleOf(CommandBatch batch, int index, ShardMap map)
+    {
+        var (databases, keys) = (0, new List<SampleKey>());
+        OfKeys(batch, index, map, ref databases, keys);
+        return SampleKey.Choose(keys, map);
+    }
+
     /// <summary>For a transaction, that of its first command.</summary>
     public static int DatabaseOf(CommandBatch batch, int index)
     {
@@ -74,40 +82,42 @@ internal static class CommandHome
         commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
 
     /// <summary>Without a map, each hash slot is a home of its own.</summary>
-    private static int OfKeys(CommandBatch batch, int index, ShardMap? map, ref int databases)
+    private static int OfKeys(CommandBatch batch, int index, ShardMap? map, ref int databases, List<SampleKey>? found = null)
     {
         int home = None, database = batch[index].Database;
         switch (batch[index].Kind)
         {
             case CommandKind.SetMany:
-                for (var pairs = batch.Pairs(index); pairs.Next();) home = Join(home, OfKey(map, database, pairs.Key, ref databases));
+                for (var pairs = batch.Pairs(index); pairs.Next();)
+                    home = Join(home, OfKey(map, database, pairs.Key, ref databases, found));
                 return home;
             case CommandKind.Call:
                 var arguments = batch.CallArguments(index);
                 if (DataCommands.Find(arguments[0]) is not { } command) return None;
                 foreach (int key in command.Keys.Find(arguments, t_keys ??= []))
-                    home = Join(home, OfKey(map, database, arguments[key], ref databases));
+                    home = Join(home, OfKey(map, database, arguments[key], ref databases, found));
                 return home;
             case CommandKind.Transaction:
                 for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
-                    home = Join(home, OfKey(map, reader.Database, reader.Key, ref databases));
+                    home = Join(home, OfKey(map, reader.Database, reader.Key, ref databases, found));
                 var commands = CommandsOf(batch, index);
                 for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++)
-                    home = Join(home, OfKeys(commands, i, map, ref databases));
+                    home = Join(home, OfKeys(commands, i, map, ref databases, found));
                 commands.Release();
                 return home;
             default:
                 return batch[index].Kind is CommandKind.Count or CommandKind.FlushAll or CommandKind.Scan
                     ? None
-                    : OfKey(map, database, batch.Key(index), ref databases);
+                    : OfKey(map, database, batch.Key(index), ref databases, found);
         }
     }
 
-    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key, ref int databases)
+    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key, ref int databases, List<SampleKey>? found)
     {
         if (SpaceKeys.IsHidden(key))
             return SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
         databases |= 1 << database;
+        found?.Add(new SampleKey(database, key.ToArray()));
         return map?.ShardOf(database, key) ?? HashSlot.Of(key);
     }
 

@@ -19,6 +19,7 @@ public sealed class ShardRouter
     {
         (_settings, _time) = (settings, time);
         ReplyMemory = new ReplyMemory(time);
+        Code = new SharedCode(this, time);
         _administration = new ShardQueue(ShardId.Meta, batchesMax: 256, bytesMax: 1 << 20, time);
         Adopt(ShardMap.Initial(shards));
         Combiners = new WriteCombiners(this, time);
@@ -43,6 +44,8 @@ public sealed class ShardRouter
 
     /// <summary>One for all shards: their replies share the node's memory and links.</summary>
     internal ReplyMemory ReplyMemory { get; }
+
+    internal SharedCode Code { get; }
 
     /// <summary><see cref="ShardId.Meta"/>: administrative commands, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _administration : _queues[shard];

@@ -6,8 +6,8 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>
 /// Replies that do not fit in a record's stamp lie in a page (C20). Otherwise a failover could lose what a pop has returned.
-/// The pages form a ring by LSN, and each ends with its LSN. An instance knows the slots that its leader has written in this period of
-/// the <see cref="PageSweep"/> and in the one before.
+/// The pages form a ring by LSN, and each ends with its LSN, or with its complement if it has <see cref="ReplyQuotes"/>.
+/// An instance knows the slots that its leader has written in this period of the <see cref="PageSweep"/> and in the one before.
 /// </summary>
 internal sealed class LongReplies
 {
@@ -17,7 +17,7 @@ internal sealed class LongReplies
     /// <summary>What a page holds. Longer replies are not kept.</summary>
     public const int BytesMax = KeyOperationFormat.ValueBytesMax - sizeof(long);
 
-    public static readonly PageOwner Owner = new(0, 1);
+    public static readonly PageOwner Owner = ReplacedValues.ReplyOwner;
 
     private BitArray? _current, _previous;
 

@@ -25,6 +25,7 @@ namespace Cluster.Actors.Shards;
 internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate)
 {
     private readonly PooledBytes _items = new();
+    private readonly ByteBuffer _shortened = new();
 
     /// <summary>The command whose record is stamped next. A retry would reapply a session write whose record lacks its stamp.</summary>
     private int _stamped = -1;
@@ -36,6 +37,9 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
     /// <inheritdoc cref="ShardServices.AllowsPages"/>
     public Func<bool> AllowsPages { get; set; } = static () => true;
+
+    /// <summary>Whether every node can read <see cref="ReplyQuotes"/>.</summary>
+    public Func<bool> AllowsQuotes { get; set; } = static () => true;
 
     /// <summary>Before each evaluation.</summary>
     public void Begin(Term term, WritePolicy policy) => (_term, _policy) = (term, policy);
@@ -73,13 +77,13 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     }
 
     /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
-    /// <param name="writes">See <see cref="MoveRepliesToPage"/>, which may append a record.</param>
-    public SessionWrite Write(CommandBatch batch, int index, StagedWrites? writes = null)
+    /// <param name="keys">See <see cref="MoveRepliesToPage"/>, which may append a record.</param>
+    public SessionWrite Write(CommandBatch batch, int index, StagedKeys? keys = null)
     {
         if (!batch.HasStamp) return default;
         _stamped = index;
         EncodeReplies(batch, index);
-        if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, writes);
+        if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, keys);
         return new SessionWrite(batch.Stamp, _items.Written);
     }
 
@@ -189,8 +193,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
             }
 
             var stored = ReadReplies(lsn);
-            if (stored.Length < sizeof(long) || BinaryPrimitives.ReadInt64LittleEndian(stored[^sizeof(long)..]) != lsn.Value) return false;
-            for (stored = stored[..^sizeof(long)]; !stored.IsEmpty;)
+            if (stored.IsEmpty) return false;
+            while (!stored.IsEmpty)
                 if (!ReplyItems.TryTake(ref stored, batch, ref last)) return false;
         }
     }
@@ -203,7 +207,11 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         try
         {
             int length = lookup.Found ? lookup.ValueLength(PageKey.Bytes) : 0;
-            return length > 0 && staged.TryBorrow(key.Span, lookup.Location, 0, length, out var replies) ? replies : default;
+            if (length < sizeof(long) || !staged.TryBorrow(key.Span, lookup.Location, 0, length, out var page)) return default;
+            long end = BinaryPrimitives.ReadInt64LittleEndian(page[^sizeof(long)..]);
+            if (end == lsn.Value) return page[..^sizeof(long)];
+            _items.Reset();
+            return end == ~lsn.Value && staged.Quotes.TryExpand(page[..^sizeof(long)].ToArray(), lsn, _items) ? _items.Written : default;
         }
         catch (Exception e) when (e is CommandLimitException or OutOfMemoryException)
         {
@@ -246,15 +254,16 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     }
 
     /// <summary>Replaces the encoded replies by a reference to a page, unless they are too long even for that.</summary>
-    /// <param name="writes">Those of the command's record, which take the page. Without them it gets a record of its own first.</param>
-    private void MoveRepliesToPage(CommandBatch batch, int index, StagedWrites? writes)
+    /// <param name="keys">Those of the command, whose record takes the page. Without them it gets a record of its own first.</param>
+    private void MoveRepliesToPage(CommandBatch batch, int index, StagedKeys? keys)
     {
         int bytes = 0;
         for (int i = batch.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
-        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (writes is null && !AllowsPages())) return;
+        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !AllowsPages())) return;
         var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
-        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, writes))
+        // The client repeats a named write whenever it likes, so that reply must not depend on old values.
+        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, keys?.Writes, !batch.IsExplicit && TryQuote(keys)))
         {
             EncodeReplies(batch, index);
             return;
@@ -265,9 +274,18 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         ReplyItems.WriteReference(_items, lsn);
     }
 
-    private bool TryPutReplies(Lsn lsn, StagedWrites? writes)
+    private bool TryQuote(StagedKeys? keys)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(_items.Reserve(sizeof(long)), lsn.Value);
+        if (keys is null || !AllowsQuotes() || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
+        _items.Truncate(0);
+        _items.Append(_shortened.Span);
+        _shortened.Reset();
+        return true;
+    }
+
+    private bool TryPutReplies(Lsn lsn, StagedWrites? writes, bool hasQuotes)
+    {
+        BinaryPrimitives.WriteInt64LittleEndian(_items.Reserve(sizeof(long)), hasQuotes ? ~lsn.Value : lsn.Value);
         var key = LongReplies.KeyOf(lsn);
         if (writes is null) return store.AppendPut(_term, store.Stamp(clock), session: default, key.Span, _items.Written).Appended;
         if (!writes.HasRoom(_items.Length)) return false;

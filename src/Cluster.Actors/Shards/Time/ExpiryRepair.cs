@@ -30,6 +30,7 @@ internal sealed class ExpiryRepair(
         }
 
         if (_scan is null || term != _term) (_scan, _term, _running) = (new FutureExpiryScan(store, record, mailbox), term, false);
+        if (!_running) _scan.ReadsWholeStrings = PagedStrings.HasFeed(store);
         if (!_running && now >= _pausedUntil && store.CommitLsn > record.RepairThrough) _running = workers.TryRun(_scan);
         return true;
     }
@@ -57,6 +58,9 @@ internal sealed class ExpiryRepair(
     {
         var lookup = store.Find(found.Key);
         if (!lookup.Found || lookup.ExpiresAt != found.Wrong) return true;
+        // A feed takes values from records, so the head of a string is not enough for it.
+        bool needsText = lookup.Tag == StringHead.Tag && _scan!.ReadsWholeStrings;
+        if (needsText && (found.Text is null || lookup.Location != found.Location)) return false;
         byte[]? value = found.Value;
         if (value is null || lookup.Location != found.Location)
         {
@@ -64,7 +68,10 @@ internal sealed class ExpiryRepair(
             if (store.ReadFromMemory(lookup.Location, found.Key, value) != ValueReadOutcome.Copied) return false;
         }
 
-        var result = store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right, lookup.Tag);
+        var result = needsText && StringHead.Read(value) is var head
+            ? new PagedStrings(store, isNewest: true)
+                .AppendSet(_term, store.Stamp(clock), session: default, found.Key, found.Text, found.Right, head.PageBits, head)
+            : store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right, lookup.Tag);
         if (!result.Appended) return false;
         if (!watched.IsEmpty) watched.Changed(store.HashOf(found.Key), result.Lsn);
         _repaired++;

@@ -5,7 +5,9 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>A key with a wrong expiry time, and its value as read at <paramref name="Location"/>.</summary>
-internal sealed record FutureExpiry(byte[] Key, long Wrong, long Right, ValueLocation Location = default, byte[]? Value = null);
+/// <param name="Text">The whole string, if the value is only its head.</param>
+internal sealed record FutureExpiry(
+    byte[] Key, long Wrong, long Right, ValueLocation Location = default, byte[]? Value = null, byte[]? Text = null);
 
 /// <summary>
 /// Searches the log for live keys whose time to live was counted from a future timestamp, one piece per run. Comes back to the shard
@@ -29,13 +31,17 @@ internal sealed class FutureExpiryScan(ShardStore store, ClockRecord clock, ISha
 
     public Exception? Failure { get; private set; }
 
+    /// <summary>Set between two runs.</summary>
+    public bool ReadsWholeStrings { get; set; }
+
     public void Run()
     {
         Failure = null;
         try
         {
             if (Found.Count == 0) Search();
-            for (int i = 0; i < Found.Count; i++) Found[i] = WithValue(Found[i]);
+            for (int i = 0, bytes = 0; i < Found.Count && bytes < BytesPerRun; bytes += Found[i++].Text?.Length ?? 0)
+                Found[i] = WithValue(Found[i]);
         }
         catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException or InvalidOperationException)
         {
@@ -83,6 +89,21 @@ internal sealed class FutureExpiryScan(ShardStore store, ClockRecord clock, ISha
         if (lookup.ExpiresAt != found.Wrong) return found with { Value = null };
         byte[] value = new byte[lookup.ValueLength(found.Key.Length)];
         bool isRead = store.ReadFromDisk(lookup.Location, found.Key, value) == ValueReadOutcome.Copied;
-        return found with { Location = lookup.Location, Value = isRead ? value : null };
+        byte[]? text = isRead && ReadsWholeStrings && lookup.Tag == StringHead.Tag ? ReadText(StringHead.Read(value)) : null;
+        return found with { Location = lookup.Location, Value = isRead ? value : null, Text = text };
+    }
+
+    /// <summary>The pages may change meanwhile. The head then moves (C18), and the result is not used.</summary>
+    private byte[]? ReadText(StringHead head)
+    {
+        byte[] text = new byte[head.Length];
+        foreach (var part in head.PartsOf(0, head.Length, store, static (of, page) => of.FindCommitted(page.Span).PageBytes))
+        {
+            var to = text.AsSpan(part.At, part.Length);
+            if (store.FindCommitted(part.Page.Span) is not { Found: true } page
+                || store.ReadRangeFromDisk(page.Location, part.Page.Span, part.Offset, to, out _) != ValueReadOutcome.Copied) return null;
+        }
+
+        return text;
     }
 }

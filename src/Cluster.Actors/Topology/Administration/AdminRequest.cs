@@ -63,6 +63,9 @@ public enum AdminOperation : byte
 
     /// <summary>Orders a snapshot of every shard for the archive.</summary>
     Snapshot = 18,
+
+    /// <summary>Makes all nodes present themselves as a single server if the argument is 1, and as a cluster if it is 0.</summary>
+    Identity = 30,
 }
 
 /// <summary>An idempotent administrative request to the meta shard's leader. The reply is <see cref="AdminReply"/>.</summary>

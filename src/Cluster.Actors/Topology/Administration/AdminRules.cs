@@ -26,6 +26,8 @@ internal static class AdminRules
             return content.Level >= FeatureLevels.PeerRequests
                 ? ("", content.WithSlotDefaults(new SlotDefaults(limits, SlotLimitsOrigin.Command)))
                 : ($"TRYAGAIN shared slot limits need feature level {FeatureLevels.PeerRequests}: see CLUSTER LEVEL", null);
+        if (order.Verb == AdminOperation.Identity)
+            return ("", content with { Epoch = content.Epoch + 1, IsStandalone = order.Argument == 1 });
         if (order.Verb == AdminOperation.Replicas)
             return order.Argument is >= 1 and <= ReplicasMax ? ("", content.WithReplicas(order.Argument)) : (
                 $"ERR expected 1 to {ReplicasMax} replicas, got {order.Argument}", null);

@@ -25,6 +25,9 @@ public enum MoveGoal : byte
 
     /// <summary>That database is spread over all ranges.</summary>
     Spread = 6,
+
+    /// <summary>One shard has all databases. It needs feature level 8.</summary>
+    Single = 7,
 }
 
 /// <param name="Subject">The count, shard or database of the goal.</param>

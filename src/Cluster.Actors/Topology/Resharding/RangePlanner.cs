@@ -20,6 +20,7 @@ internal static class RangePlanner
             MoveGoal.Split when (uint)subject < (uint)map.Shards.Length && Served(map[subject], move) =>
                 Split(now, subject, map[subject].Keys),
             MoveGoal.Split => Refuse($"shard {subject} does not serve: CLUSTER RESHARD STATUS lists the shards"),
+            MoveGoal.Single => Accept([KeyRange.All]),
             < MoveGoal.Separate or > MoveGoal.Spread => Refuse("this node does not support that move: run the same version on all nodes"),
             _ when subject is < 0 or >= Databases.Count => Refuse($"expected a database from 0 to {Databases.Count - 1}, got {subject}"),
             MoveGoal.Separate => Accept([.. now.Select(keys => Without(keys, subject)), KeyRange.Of(1 << subject, 0, 0, 0)]),

@@ -31,6 +31,9 @@ internal sealed class ReshardVerb
         "--rate", "SIZE", $"Limits the copy per second, also of a move under way. Default: {MoveRules.DefaultBytesPerSecond >> 20}MiB; "
         + "0 is no limit.");
 
+    private readonly Option<bool> _standalone = Flag(
+        "--standalone", "Acts like one Redis: joins all shards, then sets the standalone identity. Cluster clients must become plain.");
+
     private readonly Option<bool> _dryRun = Flag("--dry-run", "Only shows what would move, and the disk and memory that each node needs.");
     private readonly Option<bool> _force = Flag("--force", "Goes on although a running application would then get CROSSSLOT.");
     private readonly Option<bool> _cancel = Flag("--cancel", "Cancels the move under way, unless it is sealed already.");
@@ -40,7 +43,7 @@ internal sealed class ReshardVerb
     {
         var verb = new ReshardVerb();
         var command = new Command("reshard", "Changes the number of shards, or their keys, while clients write.") { verb._count };
-        Option[] options = [.. verb._goals, verb._dryRun, verb._rate, verb._force, verb._cancel, verb._at];
+        Option[] options = [.. verb._goals, verb._standalone, verb._dryRun, verb._rate, verb._force, verb._cancel, verb._at];
         foreach (var option in options) command.Add(option);
         command.SetAction(verb.RunAsync);
         return command;
@@ -96,7 +99,9 @@ internal sealed class ReshardVerb
             goals.Add([count]);
         }
 
-        if (goals.Count > 1) throw new NodeRefusedException("a move has one goal: N, --split, --separate, --join, --whole or --spread");
+        if (parsed.GetValue(_standalone)) goals.Add(["SINGLE"]);
+        if (goals.Count > 1)
+            throw new NodeRefusedException("a move has one goal: N, --standalone, --split, --separate, --join, --whole or --spread");
         if (parsed.GetValue(_dryRun) && goals.Count == 0) throw new NodeRefusedException("--dry-run needs a goal, such as N or --split");
         List<string> words = [.. goals.SelectMany(goal => goal)];
         if (parsed.GetValue(_rate) is { } rate) words.AddRange("RATE", rate);
@@ -110,21 +115,27 @@ internal sealed class ReshardVerb
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellation)
     {
         var (words, output) = (WordsOf(parsed), parsed.InvocationConfiguration.Output);
-        const string GoesOn = "A move that has begun goes on: `cluster reshard` shows it, and `cluster reshard --cancel` ends it";
+        bool setsIdentity = parsed.GetValue(_standalone) && !parsed.GetValue(_dryRun);
+        string goesOn = "A move that has begun goes on: `cluster reshard` shows it, and `cluster reshard --cancel` ends it"
+            + (setsIdentity ? ". Repeat this command to set the identity" : "");
         try
         {
             string address = await AdminClient.FindClientPortAsync(parsed.GetValue(_at)!, "--at", cancellation).ConfigureAwait(false);
             using var nodes = new AnyNode(address);
-            return await ReshardAsync(nodes, words, output, cancellation).ConfigureAwait(false);
+            int code = await ReshardAsync(nodes, words, output, cancellation).ConfigureAwait(false);
+            if (code != ExitCode.Ok || !setsIdentity) return code;
+            await nodes.CallAsync(["CLUSTER", "IDENTITY", "STANDALONE"], cancellation).ConfigureAwait(false);
+            output.WriteLine("all nodes now present themselves as a single server: restart the clients that have detected a cluster");
+            return code;
         }
         catch (OperationCanceledException)
         {
-            output.WriteLine(GoesOn);
+            output.WriteLine(goesOn);
             return ExitCode.Interrupted;
         }
         catch (Exception e) when (e is TimeoutException or IOException)
         {
-            parsed.InvocationConfiguration.Error.WriteLine($"cluster: {e.Message}. {GoesOn}");
+            parsed.InvocationConfiguration.Error.WriteLine($"cluster: {e.Message}. {goesOn}");
             return ExitCode.Failed;
         }
     }

@@ -54,14 +54,15 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
     /// <summary>It asks nodes and not shards, so it needs no quorum.</summary>
     private async Task<object> OverviewAsync(ConsoleRequest request)
     {
-        var own = Recorder.Report(NodeAlarms.Of(resp, health), Space?.FreeBytes(), request.Number("seconds"));
+        var caller = Caller.Of(request.Context);
+        var own = Recorder.Report(NodeAlarms.Of(resp, health).For(caller), Space?.FreeBytes(), request.Number("seconds"));
         if (request.Context.IsLocalView()) return own;
         var topology = new TopologyGatherer(resp.NodeId, resp.Topology, peers).GatherAsync(PeerClient.BusyPatience);
         var others = await peers.AskOthersAsync(
             resp, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
             .ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
-        var answers = reports.ToDictionary(report => report.Node, report => report.Findings ?? NodeFindings.OfOlder(report.Alarms));
+        var answers = reports.ToDictionary(one => one.Node, one => one.Findings?.For(caller) ?? NodeFindings.OfOlder(one.Alarms));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
         return OverviewDocument.Of(resp.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))

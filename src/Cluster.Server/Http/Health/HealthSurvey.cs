@@ -1,13 +1,21 @@
 using Cluster.Actors;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Node.Resp;
 
 namespace Cluster.Node.Http;
 
 /// <summary>What one node answers about itself.</summary>
 /// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>
-internal sealed record NodeFindings(Alarm[] Alarms, string? Replicas = null)
+internal sealed record NodeFindings(Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null)
 {
+    /// <summary>Without the names of keys that the caller may not read.</summary>
+    public NodeFindings For(Caller caller) => this with
+    {
+        CrossShard = CrossShard?.Select(one => one with { Keys = Array.FindAll(one.Keys, key => caller.MayRead(key.Database, key.Name)) })
+            .ToArray(),
+    };
+
     /// <summary>Release 0.3.0 sends only the texts of its alarms.</summary>
     public static NodeFindings OfOlder(string[] alarms) => new([.. alarms.Select(text => Alarm.Of(
         AlarmKind.OlderRelease, text, "Upgrade that node. Until then, look its messages up in docs/operations/alarms.md."))]);

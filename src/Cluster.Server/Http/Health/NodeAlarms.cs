@@ -17,7 +17,9 @@ internal static class NodeAlarms
         var alarms = OfProcess(resp, health, name);
         if (resp.Backend is { } backend)
             alarms = [.. alarms, .. OfReplicas(backend.Directory, name), .. OfArchive(backend, name), .. OfSlots(backend.Directory)];
-        return new([.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas);
+        return new(
+            [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
+            resp.CrossShard.Recent(resp.Backend?.Router.Map));
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>

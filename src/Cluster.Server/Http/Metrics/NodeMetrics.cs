@@ -41,6 +41,8 @@ internal static class NodeMetrics
         var refused = to.Counter("cluster_resp_refused_writes_total", "Writes that were refused and not applied, by error code.");
         foreach (var (code, count) in metrics.FailedWrites.Refused) refused.Sample("code", code, count);
         to.Counter("cluster_resp_unknown_writes_total", "Writes that were answered with UNKNOWN.").Sample(metrics.FailedWrites.Unknown);
+        to.Counter("cluster_resp_cross_shard_total", "Commands that were refused because they needed several shards.")
+            .Sample(resp.CrossShard.Total);
         to.Counter("cluster_resp_rounds_total", "Reads of connections that held at least one command.").Sample(metrics.Rounds);
         to.Counter("cluster_resp_protocol_errors_total",
             "Connections closed because of a RESP protocol error.").Sample(metrics.ProtocolErrors);

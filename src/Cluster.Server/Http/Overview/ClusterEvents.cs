@@ -41,7 +41,7 @@ internal sealed class ClusterEvents
         var old = _move;
         _move = (view.Move?.Move ?? 0, view.Move is { Children.IsEmpty: false });
         if (old is null || old == _move || view.Move is not { } move) yield break;
-        yield return ("move", move.Children.IsEmpty ? move.ToString() : $"move {move.Move} has begun");
+        yield return ("move", move.Children.IsEmpty ? move.WithoutKeys().ToString() : $"move {move.Move} has begun");
     }
 
     private IEnumerable<(string, string)> ChangesOf(NodePlacement node, TopologyView view, bool isReached)

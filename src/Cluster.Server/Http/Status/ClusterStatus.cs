@@ -37,10 +37,15 @@ internal sealed record ClusterStatus(
         var verdict = new VerdictRow(
             ApiJson.NameOf(health.StateWith(alarms is not [])), health.Summary, health.Spare, alarms,
             health.Meta is { } meta ? RowOf(meta) : null);
+        string[] advice =
+        [
+            .. CrossShardRefusals.Advice(answers.SelectMany(answer => answer.CrossShard ?? [])),
+            .. ReshardAdvice.Of(topology, operations ?? (static _ => 0)),
+        ];
         return new ClusterStatus(
             [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health))], [.. health.Serving.Select(RowOf)],
-            [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move : null,
-            ReshardAdvice.Of(topology, operations ?? (static _ => 0)) is [_, ..] advice ? advice : null, verdict);
+            [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move.WithoutKeys() : null,
+            advice is [] ? null : advice, verdict);
     }
 
     /// <param name="view">Null if it has joined just now.</param>

@@ -19,7 +19,8 @@ internal static class ReshardAdvice
         string first = topology.Level < FeatureLevels.PeerRequests ? "after `cluster level raise`, " : "";
         List<string> advice = [];
         int nodes = topology.Placement.Nodes.Count(node => node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 });
-        if (shards.Length > 0 && nodes > shards.Length)
+        // One shard under the standalone identity is a choice, and spreading it would break the software that it was made for.
+        if (shards.Length > (topology.IsStandalone ? 1 : 0) && nodes > shards.Length)
         {
             int ranges = shards.Count(shard => topology.KeysOf(shard).Spread != 0), idle = nodes - shards.Length;
             advice.Add($"{idle} of {nodes} nodes {(idle == 1 ? "leads" : "lead")} nothing: "

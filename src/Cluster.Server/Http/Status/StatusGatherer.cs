@@ -17,18 +17,18 @@ internal sealed class StatusGatherer(
 
     public async Task GetAsync(HttpContext context)
     {
-        var findings = NodeAlarms.Of(resp, health);
+        var findings = NodeAlarms.Of(resp, health).For(Caller.Of(context));
         var own = new LocalView(resp.NodeId, findings.Texts(), recorder.Operations() is { Count: > 0 } busy ? busy : null, findings);
-        object document = context.IsLocalView() ? own : await GatherAsync(own).ConfigureAwait(false);
+        object document = context.IsLocalView() ? own : await GatherAsync(own, Caller.Of(context)).ConfigureAwait(false);
         await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
     }
 
-    private async Task<ClusterStatus> GatherAsync(LocalView own)
+    private async Task<ClusterStatus> GatherAsync(LocalView own, Caller caller)
     {
         var nodes = resp.Topology.Current.Nodes;
         var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
         var views = others.OfType<LocalView>().Append(own).ToList();
-        var answers = views.ToDictionary(view => view.Node, view => view.Findings ?? NodeFindings.OfOlder(view.Alarms));
+        var answers = views.ToDictionary(view => view.Node, view => view.Findings?.For(caller) ?? NodeFindings.OfOlder(view.Alarms));
         var gathered = await topology.GatherAsync().ConfigureAwait(false);
         return ClusterStatus.Of(
             health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting, gathered, answers.Values,

@@ -35,7 +35,7 @@ internal sealed record TopologyDocument(
         var duties = view.Placement.Nodes.Select(node => new DutyRow(
             view.NameOf(node.Node), TopologyCommands.DutyText(node.Duty), node.Away, node.Replicas, node.Leaders));
         var placement = new Moves(view.Placement.Moving, view.Placement.Leaderless, [.. duties]);
-        return new(view.Epoch, view.Level, view.RequiredLevel, [.. nodes], [.. shards], placement, view.Move);
+        return new(view.Epoch, view.Level, view.RequiredLevel, [.. nodes], [.. shards], placement, view.Move?.WithoutKeys());
     }
 
     /// <summary>The nodes and shards, which is what a merge of views needs.</summary>

@@ -23,6 +23,7 @@ internal static class AbsentCommands
             "addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports countkeysinslot delslots delslotsrange "
             + "failover flushslot flushslots getkeysinslot getslotmigrations links meet migrateslots migration myshardid replicate reset "
             + "saveconfig set-config-epoch setslot slaves slot-stats syncslots"),
+        ("module", "load loadex unload"),
         ("script", "show"),
     ];
 

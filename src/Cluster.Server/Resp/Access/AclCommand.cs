@@ -89,7 +89,7 @@ internal static class AclCommand
         ClientKill.CloseRevoked(router.Services, router.Session);
     }
 
-    private static string[] Words(CommandArguments arguments, int from)
+    public static string[] Words(CommandArguments arguments, int from)
     {
         var words = new string[arguments.Count - from];
         for (int i = 0; i < words.Length; i++) words[i] = Encoding.Latin1.GetString(arguments[from + i]);

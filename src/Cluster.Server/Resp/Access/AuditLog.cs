@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Cluster.Actors.Dispatch;
 using Cluster.Node.Http;
 using Microsoft.Extensions.Logging;
 
@@ -48,6 +49,9 @@ internal sealed class AuditLog(ILogger log)
 
     public void Request(string user, EndPoint? client, string action, int status) =>
         log.LogInformation("user {User} at {Client}: {Action} (HTTP {Status})", Printable(user), $"{client}", Printable(action), status);
+
+    /// <summary>It does not block, because a connection's event loop calls it.</summary>
+    public void Refused(CrossShardRefusals refusals) => NodePools.PostForClients(() => log.LogWarning("{Refusals}", $"{refusals}"));
 
     /// <summary>Names a client that a raise would part from its keys. Once a minute, since some connect for each request.</summary>
     public void RefusedSelect(ClientSession session, long database)

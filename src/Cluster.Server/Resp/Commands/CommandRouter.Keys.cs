@@ -9,7 +9,7 @@ internal sealed partial class CommandRouter
     private List<int> _keys = [];
 
     public const string CrossShard =
-        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole";
+        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --standalone";
 
     /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
     public List<int> KeysOf(CommandInfo command, CommandArguments arguments)
@@ -40,10 +40,11 @@ internal sealed partial class CommandRouter
         var keys = KeysOf(command, arguments);
         if (!AreOfOneShard(keys, arguments))
         {
-            FailWhole(CrossShard);
+            FailParted(keys, arguments);
             return;
         }
 
+        bool mayBeParted = keys.Count > 1 || command.Group is CommandGroup.Scripting or CommandGroup.Generic;
         // The report names the client by its session, which only a write has.
         var flags = TracksScript(command) ? CommandFlags.ReportsReads : CommandFlags.None;
         bool writes = command.IsWrite || flags != CommandFlags.None;
@@ -52,9 +53,19 @@ internal sealed partial class CommandRouter
         else if (!TryBatchFor(arguments[keys[0]], !writes, out index)) return;
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;
-        var caller = command.Group is CommandGroup.Scripting or CommandGroup.Import ? session.User.Restrictions : null;
+        var user = _collecting ? _collectedUser : session.User;
+        var caller = command.Group is CommandGroup.Scripting or CommandGroup.Import ? user.Restrictions : null;
+        // A blocked command may outlast the start of a move.
+        if (mayBeParted) NameClient(batch, withText: Map.IsMoving || command.HasAny(CommandTraits.Blocking), caller is not null);
         _round.AddSingle(index, batch.AddCall(arguments, writes, _round.Protocol, flags, caller));
         _round.ArgumentBytes += batch.ArgumentBytes - before;
+    }
+
+    /// <summary>For a leader that may object to a move because of this batch, or deny a call of its script.</summary>
+    public void NameClient(CommandBatch batch, bool withText, bool mayBeDenied)
+    {
+        if ((withText || mayBeDenied) && !_collecting && services.Topology.Level >= FeatureLevels.ClusterState)
+            batch.Client = new ClientLabel(services.NodeId, session.Id, withText ? session.Description : null);
     }
 
     /// <summary>While a transaction is collected, sends a command on all keys to the only shard. Returns false at other times.</summary>
@@ -115,13 +126,14 @@ internal sealed partial class CommandRouter
     {
         if (!AreOfOneShard(keys.Find(arguments, _keys), arguments))
         {
-            FailWhole(CrossShard);
+            FailParted(_keys, arguments);
             return;
         }
 
         if (!TryBatchFor(arguments[1], read: false, out int index)) return;
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;
+        NameClient(batch, withText: Map.IsMoving, mayBeDenied: false);
         _round.AddSingle(index, batch.AddSetMany());
         for (int i = 1; i < arguments.Count; i += 2) batch.AddPair(arguments[i], arguments[i + 1]);
         _round.ArgumentBytes += batch.ArgumentBytes - before;
@@ -137,6 +149,16 @@ internal sealed partial class CommandRouter
         foreach (int batch in _batchOf.AsSpan(Entry(shard, readOnly: false), 2))
             if (batch != None && _round.Batch(batch).OwnerTag == _round.Commands + 1) return batch;
         return None;
+    }
+
+    private void FailParted(List<int> keys, CommandArguments arguments)
+    {
+        FailWhole(CrossShard);
+        if (_collecting || CommandTable.Find(arguments[0]) is not { Group: not (CommandGroup.Journal or CommandGroup.Import) } spec) return;
+        if (services.CrossShard.Count(spec.Name, Map) is not { } wanted) return;
+        List<SampleKey> all = [];
+        foreach (int key in keys) all.Add(new SampleKey(Database, arguments[key].ToArray()));
+        wanted(session, SampleKey.Choose(all, Map));
     }
 
     private bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0

@@ -6,8 +6,8 @@ internal sealed partial class CommandRouter
     /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
     /// <remarks>The slot map describes only database 0.</remarks>
     private bool Redirects =>
-        Database == 0 && (!session.IsNeverRedirected
-        && (services.Routing == Routing.Redirect || (session.IsNamedPerNode && services.Identity == Identity.Cluster)));
+        Database == 0 && !session.IsNeverRedirected && (services.Routing == Routing.Redirect || session.IsNamedPerNode)
+        && services.Identity == Identity.Cluster;
 
     public bool Leads(int shard) => Backend!.Directory[shard].Leadership.Leader == services.NodeId;
 

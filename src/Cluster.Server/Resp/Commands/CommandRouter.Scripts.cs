@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cluster.Actors.Topology;
 
 namespace Cluster.Node.Resp;
@@ -12,21 +13,21 @@ internal sealed partial class CommandRouter
     public int ShardOfCall(DataCommand command, CommandArguments arguments) =>
         KeysOf(command, arguments) is [var key, ..] ? ShardOf(arguments[key]) : KeylessShard();
 
-    /// <summary>Sends a data command without keys to each shard (C2). Returns false if it was answered with an error instead.</summary>
+    /// <summary>Sends a data command without keys to those shards (C2). Returns false if it was answered with an error.</summary>
     /// <param name="needsAll">Whether it fails if any shard fails. Otherwise one success is the reply.</param>
-    public bool CallEveryShard(CommandArguments arguments, bool writes, bool needsAll)
+    public bool CallShards(ImmutableArray<int> shards, CommandArguments arguments, bool writes, bool needsAll)
     {
         if (!TryLevel(FeatureLevels.Collections)) return false;
         long bytes = 0;
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
-        if (_collecting || bytes * Map.Serving.Length > 4L * RespLimits.CommandBytesMax)
+        if (_collecting || bytes * shards.Length > 4L * RespLimits.CommandBytesMax)
         {
             FailWhole(_collecting ? "ERR Command not allowed inside a transaction" : "ERR the command is too large to go to every shard");
             return false;
         }
 
         _round.BeginParts();
-        foreach (int shard in Map.Serving)
+        foreach (int shard in shards)
         {
             int batch = BatchFor(shard, read: false);
             _round.AddPart(batch, _round.Batch(batch).AddCall(arguments, writes, _round.Protocol));

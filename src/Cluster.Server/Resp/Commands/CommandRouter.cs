@@ -26,6 +26,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     private bool _collecting;
     private int _collectedShard;
     private string? _collectedRefusal;
+    private User _collectedUser = null!;
 
     public RespServices Services => services;
 
@@ -120,7 +121,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         _round = commands;
         _collecting = true;
         _collectedShard = None;
-        _collectedRefusal = null;
+        (_collectedRefusal, _collectedUser) = (null, session.User);
         bool lacksDatabase = session.LacksDatabase, postpones = false;
         try
         {
@@ -129,7 +130,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
                 Database = QueuedDatabase(transaction, i);
-                if (session.User.Restrictions?.Check(spec, arguments, _keys, Database) is { } denial)
+                if (_collectedUser.Restrictions?.Check(spec, arguments, _keys, Database) is { } denial)
                 {
                     Deny(denial, arguments);
                     continue;
@@ -139,7 +140,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
                 if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Databases;
                 if (IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) FailWithoutDatabase(spec);
-                else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones)) PostponedCommands.Add(this, i);
+                else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones))
+                    PostponedCommands.Add(this, i, ref _collectedUser);
                 else spec.Handler(this, arguments);
                 Observe(spec, arguments);
             }

@@ -52,6 +52,7 @@ internal static class CommandTable
                 Local(LatencyMonitor.Answer)),
             new("memory", -2, ReadOnly, ObjectCommands.MemoryUsage.Keys, Subcommand, "Describes the memory of a key or of this node.",
                 Memory),
+            new("module", -2, Loading, NoKey, Subcommand, "Shows that no module is loaded.", Local(ServerCommands.Module)),
             new("time", 1, Early, NoKey, "", "Returns the time of this node.", Local(ServerCommands.Time)),
             new("role", 1, Early, NoKey, "", "Says master, because every node accepts writes.", Local(ServerCommands.Role)),
             new("sentinel", -2, Early | NoMulti, NoKey, Subcommand, "On the Sentinel port, names a node for Sentinel clients.",

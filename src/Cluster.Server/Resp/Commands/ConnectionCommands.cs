@@ -120,7 +120,7 @@ internal static class ConnectionCommands
         output.Bulk("server"u8);
         output.Bulk("redis"u8);
         output.Bulk("version"u8);
-        output.Bulk(InfoCommand.RedisVersion);
+        output.Bulk(InfoCommand.RedisVersion(router.Services));
         output.Bulk("proto"u8);
         output.Integer(protocol);
         output.Bulk("id"u8);

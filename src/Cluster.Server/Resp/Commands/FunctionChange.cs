@@ -8,11 +8,12 @@ using Cluster.Commands.Scripting;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// FUNCTION LOAD, DELETE, RESTORE and FLUSH. The first shard of database 0 runs the command, which orders all changes. Its libraries are
-/// then copied to each other shard (docs/design/scripts.md#changing-functions).
+/// FUNCTION LOAD, DELETE, RESTORE and FLUSH. The first shard of database 0 runs the command, and the others read it there
+/// (<see cref="SharedCode"/>). Older releases cannot, so below feature level 8 the libraries are then copied to each other shard
+/// (docs/design/scripts.md#below-feature-level-8).
 /// Invariant: a copy is stored only if it was read after the shard's previous copy was stored. So no shard goes back to older libraries.
 /// </summary>
-internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
+internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITopologyView topology)
 {
     /// <summary>Each copy holds all libraries in memory.</summary>
     private static readonly ParallelOptions Copies = new() { MaxDegreeOfParallelism = 4 };
@@ -34,17 +35,39 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
 
         var (shards, session, command) = (router.Backend!.Router, router.Session, CommandBatch.Rent());
         foreach (int shard in router.Map.Serving) session.Writes(shard);
-        command.AddCall(arguments, writes: true, router.Round.Protocol);
+        var topology = router.Services.Topology;
+        bool mayEcho = topology.Level >= FeatureLevels.ClusterState && router.Services.Identity == Identity.Cluster;
+        command.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
-        var change = new FunctionChange(shards, session.Policy.WaitsForCommit ? session.Policy : WritePolicy.Quorum);
+        var change = new FunctionChange(shards, session.Policy.WaitsForCommit ? session.Policy : WritePolicy.Quorum, topology);
         router.Round.EndWithReplyOf(() => change.RunAsync(command));
     }
 
-    /// <summary>An error such as "already exists" is followed by the copies too. So repeating an interrupted change completes it.</summary>
+    private static CommandArguments Via(Guid node, CommandArguments change)
+    {
+        var words = new ArgumentList();
+        words.Add(change[0]);
+        words.Add(RecentChanges.Via);
+        words.Add(node.ToByteArray());
+        for (int i = 1; i < change.Count; i++) words.Add(change[i]);
+        return words.Arguments;
+    }
+
+    /// <summary>An error such as "already exists" shows an earlier change, so it too is sent only when all shards have that.</summary>
     private async Task<byte[]> RunAsync(CommandBatch command)
     {
         var reply = await AskAsync(shards.Map.First, command, new ConnectionSession()).ConfigureAwait(false);
-        if (reply.IsRefused) return reply.Resp;
+        if (reply.IsRefused || shards.Map is { Serving.Length: 1, IsMoving: false }) return reply.Resp;
+        string? failure = topology.Level < FeatureLevels.ClusterState ? await CopyToAllAsync().ConfigureAwait(false) : null;
+        // A quarter more covers clocks of different speeds, and a timer that fires early.
+        if (Math.Max(topology.Level, topology.RequiredLevel) >= FeatureLevels.ClusterState)
+            await Task.Delay(SharedCode.Lease * 1.25).ConfigureAwait(false);
+        return failure is null ? reply.Resp : ErrorOf(Encoding.UTF8.GetBytes(failure));
+    }
+
+    /// <summary>Returns the client's error, or null.</summary>
+    private async Task<string?> CopyToAllAsync()
+    {
         string? failure = null;
         // A copy to a shard that is sealed meanwhile reaches only one of its children.
         for (ShardMap? copied = null; copied?.Stage != shards.Map.Stage;)
@@ -58,7 +81,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
             }).ConfigureAwait(false);
         }
 
-        return failure is null ? reply.Resp : ErrorOf(Encoding.UTF8.GetBytes(failure));
+        return failure;
     }
 
     /// <summary>Returns why it failed, or null.</summary>

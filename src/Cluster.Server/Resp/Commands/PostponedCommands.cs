@@ -1,3 +1,6 @@
+using System.Text;
+using Cluster.Actors.PubSub;
+
 namespace Cluster.Node.Resp;
 
 /// <summary>
@@ -11,10 +14,24 @@ internal static class PostponedCommands
         spec.HasAny(CommandTraits.ShowsNode | CommandTraits.ChangesNode) && (hasBegun |= named.HasAny(CommandTraits.ChangesNode));
 
     /// <summary>Postpones the queued command with that index.</summary>
-    public static void Add(CommandRouter router, int index)
+    /// <param name="user">Whose rules hold for the later commands.</param>
+    public static void Add(CommandRouter router, int index, ref User user)
     {
         var (transaction, services) = (router.Transaction!, router.Services);
         var arguments = transaction.ArgumentsOf(index);
+        string name = transaction.SpecOf(index).Resolve(arguments)!.Name;
+        if (RefusalOf(name, arguments, router, precedesKeys: transaction.LastOnKeys > index) is { } refusal)
+        {
+            router.FailWhole($"ERR {refusal}: send that command before MULTI");
+            return;
+        }
+
+        if (name == "acl|setuser" && Encoding.Latin1.GetString(arguments[2]) == user.Rules.Name)
+        {
+            var editor = new UserEditor(user.Rules.Name, user.Rules, services.Access.StartsWithAllChannels);
+            if (editor.Apply(AclCommand.Words(arguments, from: 3)) is null) user = new User(editor.Result);
+        }
+
         bool missesKeys = arguments.Count > 2 && (arguments.Is(1, "TRACKING"u8) || arguments.Is(1, "CACHING"u8))
             && transaction.LastOnKeys > index;
         long logged = services.SlowLog.NextId;
@@ -25,5 +42,20 @@ internal static class PostponedCommands
             if (missesKeys) call.Session.Tracker?.InvalidateAll();
             if (call.Session.Closing) call.Connection.CancelRead();
         }, arguments);
+    }
+
+    /// <summary>For what cannot run late without changing the result.</summary>
+    private static string? RefusalOf(string name, CommandArguments arguments, CommandRouter router, bool precedesKeys)
+    {
+        if (name is "acl|setuser" or "acl|deluser" or "config|set" && router.Services.Share is not null)
+            return "the cluster's users and settings cannot be changed inside a transaction";
+        for (int i = 2; precedesKeys && name == "config|set" && i + 1 < arguments.Count; i += 2)
+        {
+            if (arguments.Is(i, "notify-keyspace-events"u8) && NotificationFlags.TryParse(arguments.Text(i + 1), out var flags)
+                && flags.Bits != router.Backend!.Router.Broker.Notifications.Bits)
+                return "a transaction cannot change the notifications of its own commands";
+        }
+
+        return null;
     }
 }

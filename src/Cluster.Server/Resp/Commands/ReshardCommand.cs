@@ -9,7 +9,7 @@ namespace Cluster.Node.Resp;
 internal static class ReshardCommand
 {
     private const string Usage = "ERR expected CLUSTER RESHARD STATUS, CLUSTER RESHARD CANCEL, or CLUSTER RESHARD "
-        + "<count | SPLIT shard | SEPARATE db | JOIN db | WHOLE db | SPREAD db> [RATE size] [FORCE] [DRYRUN]";
+        + "<count | SINGLE | SPLIT shard | SEPARATE db | JOIN db | WHOLE db | SPREAD db> [RATE size] [FORCE] [DRYRUN]";
 
     /// <summary>A lower rate without a unit was meant otherwise.</summary>
     private const long BareRateMin = 64 << 10;
@@ -21,7 +21,7 @@ internal static class ReshardCommand
             TopologyCommands.Answer(router, Status(router.Services.Topology.Current));
         else if (Parse(arguments, out var verb, out var wish, out int? move) is { } error) router.Fail(error);
         else if (verb == AdminOperation.CancelMove && move is null && !map.IsMoving) router.Fail("ERR no move is under way"u8);
-        else
+        else if (wish.Goal != MoveGoal.Single || router.TryLevel(FeatureLevels.ClusterState))
         {
             int batch = router.Round.NewBatch(ShardId.Meta, readOnly: false, router.Session.Policy);
             move ??= map.IsMoving ? map.Moves : map.Moves + 1;
@@ -61,6 +61,7 @@ internal static class ReshardCommand
         {
             string word = arguments.Text(i).ToUpperInvariant();
             if (word == "FORCE") wish = wish with { IsForced = true };
+            else if (word == "SINGLE" && wish.Goal == MoveGoal.Current) wish = wish with { Goal = MoveGoal.Single };
             else if (word is "DRYRUN" or "CANCEL" && verb == AdminOperation.BeginMove)
                 verb = word == "CANCEL" ? AdminOperation.CancelMove : AdminOperation.PreviewMove;
             else if (word == "RATE")

@@ -5,7 +5,7 @@ namespace Cluster.Node.Resp;
 
 /// <summary>
 /// The node's part of the scripting commands (docs/design/scripts.md). It remembers the sources that pass through it, and sends the
-/// commands that manage scripts and functions to every shard.
+/// commands that manage scripts and functions to the shards that store them.
 /// </summary>
 internal static class ScriptRouting
 {
@@ -34,7 +34,7 @@ internal static class ScriptRouting
     {
         if (!router.TryLevel(FeatureLevels.Collections)) return;
         var script = Find(router.Services, arguments[1]);
-        if (script is null || script.IsStoredIn(router.ShardOfCall(byHash, arguments), router.Backend!.Router, router.Session.Policy))
+        if (script is null || IsStored(router, script, HasOneCopy(router) ? router.Map.First : router.ShardOfCall(byHash, arguments)))
         {
             router.Call(byHash, arguments);
             return;
@@ -46,33 +46,51 @@ internal static class ScriptRouting
         CallRewritten(router, bySource);
     }
 
+    private static bool HasOneCopy(CommandRouter router) => router.Services.Topology.Level >= FeatureLevels.ClusterState;
+
+    /// <summary>
+    /// While that shard has no leader, the source travels with the call. So it does during a raise of the feature level, when leaders
+    /// differ in where they look.
+    /// </summary>
+    private static bool IsStored(CommandRouter router, NodeScript script, int shard) =>
+        script.IsStoredIn(shard, router.Backend!.Router, router.Session.Policy)
+        && router.Backend.Directory[shard].Leadership.Leader is not null
+        && router.Services.Topology.RequiredLevel <= router.Services.Topology.Level;
+
+    private static bool Store(CommandRouter router, CommandArguments arguments, bool needsAll) =>
+        router.CallShards(HasOneCopy(router) ? [router.Map.First] : router.Map.Serving, arguments, writes: true, needsAll);
+
     private static void Script(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Is(1, "LOAD"u8) && arguments.Count == 3) Load(router, arguments);
         else if (arguments.Is(1, "EXISTS"u8) && arguments.Count > 2) Exists(router, arguments);
-        else if (arguments.Is(1, "KILL"u8)) router.CallEveryShard(arguments, writes: false, needsAll: false);
+        else if (arguments.Is(1, "KILL"u8)) router.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
         else if (arguments.Is(1, "SHOW"u8) && Find(router.Services, arguments[2]) is { } known)
             router.Answer((ref output, _, _) => output.Bulk(known.Source), arguments);
         else if (arguments.Is(1, "DEBUG"u8) && arguments.Count == 3)
             router.Local(arguments.Is(2, "NO"u8) ? "+OK\r\n"u8 : "-ERR the script debugger is not supported\r\n"u8);
         else if (!arguments.Is(1, "FLUSH"u8)) HelpOrCall(router, ScriptCommands.Script, arguments);
-        else if (router.CallEveryShard(arguments, writes: true, needsAll: true) && ScriptCommands.HasFlushMode(arguments))
-            FlushNodes(router);
+        else if (Store(router, arguments, needsAll: true) && ScriptCommands.HasFlushMode(arguments)) FlushNodes(router);
     }
 
     private static void FlushNodes(CommandRouter router)
     {
         router.Services.Scripts.Clear();
         if (router.Services.Topology.Level < FeatureLevels.PeerRequests) return;
-        var broker = router.Backend!.Router.Broker;
-        broker.FlushScriptsOfPeers(TimeProvider.System.GetUtcNow());
-        router.Round.EndWith(broker.ConfirmAsync);
+        var shards = router.Backend!.Router;
+        // After the commit, or a node could read a script again and keep it.
+        router.Round.EndWith(() =>
+        {
+            shards.Code.Clear();
+            shards.Broker.FlushScriptsOfPeers(TimeProvider.System.GetUtcNow());
+            return shards.Broker.ConfirmAsync();
+        });
     }
 
     private static void Function(CommandRouter router, CommandArguments arguments)
     {
         if (FunctionChange.IsOne(arguments)) FunctionChange.Begin(router, arguments);
-        else if (arguments.Is(1, "KILL"u8)) router.CallEveryShard(arguments, writes: false, needsAll: false);
+        else if (arguments.Is(1, "KILL"u8)) router.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
         else if (arguments.Count != 2 || !arguments.Is(1, "STATS"u8) || !BusyScripts.TryReportFunction(router))
             HelpOrCall(router, ScriptCommands.Function, arguments);
     }
@@ -98,7 +116,7 @@ internal static class ScriptRouting
     {
         if (Remember(router, arguments[2]) is not { } script) return;
         if (router.IsCollecting) router.Local([.. "$40\r\n"u8, .. script.Hash, .. "\r\n"u8]);
-        else router.CallEveryShard(arguments, writes: true, needsAll: false);
+        else Store(router, arguments, needsAll: false);
     }
 
     private static void Exists(CommandRouter router, CommandArguments arguments)

@@ -11,6 +11,12 @@ internal static class ServerCommands
         output.Bulk(micros % 1_000_000);
     }
 
+    public static void Module(ref RespOutput output, CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Is(1, "LIST"u8)) output.ArrayHeader(0);
+        else Subcommands.HelpOrRefuse(ref output, "module", arguments);
+    }
+
     /// <summary>Every node accepts writes, so each is a master. The offset is that of INFO replication.</summary>
     public static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {

@@ -22,6 +22,7 @@ internal static class TopologyCommands
         else if (arguments.Is(1, "REPLICAS"u8)) Replicas(router, arguments);
         else if (arguments.Is(1, "PLACEMENT"u8)) Placement(router, arguments);
         else if (arguments.Is(1, "LEVEL"u8)) Level(router, arguments);
+        else if (arguments.Is(1, "IDENTITY"u8)) ChooseIdentity(router, arguments);
         else return false;
         return true;
     }
@@ -63,6 +64,14 @@ internal static class TopologyCommands
         if (arguments.Count == 3 && int.TryParse(arguments.Text(2), NumberStyles.None, CultureInfo.InvariantCulture, out int count))
             Give(router, AdminOperation.Replicas, Guid.Empty, count);
         else router.Fail("ERR expected CLUSTER REPLICAS count"u8);
+    }
+
+    private static void ChooseIdentity(CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Count != 3 || !(arguments.Is(2, "STANDALONE"u8) || arguments.Is(2, "CLUSTER"u8)))
+            router.Fail("ERR expected CLUSTER IDENTITY STANDALONE, or CLUSTER IDENTITY CLUSTER"u8);
+        else if (router.Backend is null || router.TryLevel(FeatureLevels.ClusterState))
+            Give(router, AdminOperation.Identity, Guid.Empty, arguments.Is(2, "STANDALONE"u8) ? 1 : 0);
     }
 
     public static bool TryFind(CommandRouter router, string text, out NodeView node)

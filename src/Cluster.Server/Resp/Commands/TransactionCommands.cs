@@ -101,6 +101,18 @@ internal static class TransactionCommands
         router.Fail("EXECABORT Transaction discarded because of: " + reason);
     }
 
+    private static SampleKey[] SampleOf(CommandRouter router, ClientTransaction transaction)
+    {
+        var keys = transaction.Watches.ConvertAll(watched => new SampleKey(watched.Database, watched.Key));
+        for (int i = 0; i < transaction.Count; i++)
+        {
+            foreach (int key in router.KeysOf(transaction.SpecOf(i), transaction.ArgumentsOf(i)))
+                keys.Add(new SampleKey(transaction.DatabaseOf(i), transaction.ArgumentsOf(i)[key].ToArray()));
+        }
+
+        return SampleKey.Choose(keys, router.Map);
+    }
+
     private static void Run(CommandRouter router, ClientTransaction transaction)
     {
         var commands = ReplyRound.RentNested(router.Round.Protocol);
@@ -123,6 +135,8 @@ internal static class TransactionCommands
         {
             commands.ReturnNested();
             router.Fail(refusal);
+            if (refusal == CommandRouter.CrossShard)
+                router.Services.CrossShard.Count("multi", router.Map)?.Invoke(router.Session, SampleOf(router, transaction));
             return;
         }
 
@@ -144,6 +158,7 @@ internal static class TransactionCommands
         int index = router.BatchFor(shard, read: false);
         var batch = round.Batch(index);
         int before = batch.ArgumentBytes;
+        router.NameClient(batch, withText: router.Map.IsMoving, mayBeDenied: router.Session.User.Restrictions is not null);
         // A named transaction always counts as a write, so that its reply is stored.
         int command = batch.BeginTransaction(transaction.Watches.Count, nested?.HasWrite == true || router.IsNamed);
         foreach (var watched in transaction.Watches)

@@ -58,7 +58,7 @@ internal sealed partial class ReplyRound
         for (int plan = 0, next = 0; plan < _plans.Count; plan++)
         {
             var error = ErrorOf(_plans[plan]);
-            if (!error.IsEmpty) services.Errors.Count(error);
+            if (!error.IsEmpty) CountError(error, _plans[plan], services, session);
             if (next == executed.Length || executed[next].Plan > plan) continue;
             ref var count = ref session.Counts[executed[next++].Spec];
             count.Micros += share;
@@ -69,6 +69,22 @@ internal sealed partial class ReplyRound
         services.SlowLog.Record(micros, _mayBlock ? null : _clockStart, _sample, session);
         services.Latency.Record(micros / 1000);
     }
+
+    /// <summary>The router counts the commands that it refuses itself as needing several shards.</summary>
+    private void CountError(ReadOnlySpan<byte> error, Plan plan, RespServices services, ClientSession session)
+    {
+        services.Errors.Count(error);
+        if (OnlyPartOf(plan) is not var (at, index) || !_batches[at].IsRefused(index) || !CrossShardReport.IsRefusal(error)) return;
+        if (_batches[at][index].Kind is CommandKind.Call or CommandKind.Transaction && CommandHome.NameOf(_batches[at], index) is { } name)
+            services.CrossShard.Count(name, _router!.Map)?.Invoke(session, CommandHome.SampleOf(_batches[at], index, _router.Map));
+    }
+
+    private Part? OnlyPartOf(Plan plan) => plan switch
+    {
+        { Kind: PlanKind.Single } => new Part(plan.From, plan.Count),
+        { Kind: PlanKind.Nested, From: >= 0 } => _parts[plan.From],
+        _ => null,
+    };
 
     private void ClearStatistics()
     {
@@ -81,12 +97,11 @@ internal sealed partial class ReplyRound
     private ReadOnlySpan<byte> ErrorOf(Plan plan)
     {
         var resp = plan.Kind == PlanKind.Local ? _local.WrittenSpan.Slice(plan.From, plan.Count) : default;
-        if (plan.Kind == PlanKind.Single)
+        if (OnlyPartOf(plan) is var (batch, index))
         {
-            var batch = _batches[plan.From];
-            var kind = batch.ReplyTo(plan.Count).Kind;
-            if (kind == ReplyKind.Error) return batch.ReplyBytes(plan.Count);
-            if (kind == ReplyKind.Resp) resp = batch.ReplyBytes(plan.Count);
+            var kind = _batches[batch].ReplyTo(index).Kind;
+            if (kind == ReplyKind.Error) return _batches[batch].ReplyBytes(index);
+            if (kind == ReplyKind.Resp) resp = _batches[batch].ReplyBytes(index);
         }
 
         return resp is [(byte)'-', .. var error] ? error : default;

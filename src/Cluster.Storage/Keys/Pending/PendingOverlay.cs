@@ -137,6 +137,7 @@ public sealed class PendingOverlay
                 return;
             if (sequence >= prefetchedEnd)
                 prefetchedEnd = Prefetch(commit, directory);
+            directory.Live?.Replaced.Committing = entry.Lsn;
             switch (entry.Kind)
             {
                 case PendingKind.Put:

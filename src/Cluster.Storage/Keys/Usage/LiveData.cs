@@ -12,6 +12,8 @@ internal sealed class LiveData(EpochDomain epochs)
     /// <summary>An entry for each owner of pages. Its location is no place in a file: see <see cref="Pack"/>.</summary>
     public KeyDirectory Owners { get; } = new(epochs);
 
+    public ReplacedValues Replaced { get; } = new();
+
     /// <summary>All entries but the system keys, whether live or not.</summary>
     public long Entries { get; private set; }
 
@@ -40,6 +42,7 @@ internal sealed class LiveData(EpochDomain epochs)
     /// <summary>The default location stands for no value.</summary>
     public void Change(in KeyHash hash, ValueLocation before, ValueLocation after)
     {
+        Replaced.Add(hash, before);
         if (hash.IsSystem || (before.Length == after.Length && before.Tag == after.Tag && before.HasExpiry == after.HasExpiry))
             return;
         var growth = DataSize.Of(hash, after) - DataSize.Of(hash, before);
@@ -59,6 +62,7 @@ internal sealed class LiveData(EpochDomain epochs)
     {
         Array.Clear(_spaces);
         Owners.Clear();
+        Replaced.Clear();
         (_pages, Entries) = (default, 0);
     }
 
@@ -72,6 +76,8 @@ internal sealed class LiveData(EpochDomain epochs)
     private void ChangeOwner(in KeyHash hash, in DataSize growth)
     {
         var owner = PageKey.OwnerOf(hash);
+        if (owner == ReplacedValues.ReplyOwner)
+            Replaced.CountReplies(growth.Entries);
         if (owner.Lsn == 0)
             return;
         var key = PageKey.HashOf(owner);

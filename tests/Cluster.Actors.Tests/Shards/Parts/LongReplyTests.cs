@@ -88,6 +88,37 @@ public sealed class LongReplyTests : PartTestKit
         Assert.Equal(replies, Retry(Neighbours[name]));
     }
 
+    [Theory, Trait("Guarantee", "G29")]
+    [InlineData("getex text ex 700", 120_000), InlineData("getex text ex 700", 3000), InlineData("hgetex hash ex 700 fields 1 f", 20_000)]
+    [InlineData("eval redis.call('expire','hash',700);return{redis.call('hget','hash','f'),1,redis.call('get','text')} 0", 120_000)]
+    public void A_read_that_renews_stores_no_copy_of_its_reply_and_a_retry_gets_it_also_after_overwrites(string command, int bytes)
+    {
+        string value = new Random(1).GetString("abcdef", bytes);
+        Execute(Storing(value));
+        Action<CommandBatch> renew = b => AddCall(b, command.Split(' '));
+        string[] replies = Execute(renew);
+        Assert.Contains(value, replies[0]);
+        Assert.InRange(Store.Find(LongReplies.KeyOf(Store.LastLsn).Span).Location.Length, 1, 200);
+        Assert.Equal(replies, Retry(renew));
+
+        long renewal = _sequence;
+        foreach (char letter in "xy") Execute(Storing(new string(letter, bytes)));
+        (var last, long newest, _sequence) = (Store.LastLsn, _sequence, renewal);
+        Assert.Equal(replies, Retry(renew));
+        Assert.Equal(last, Store.LastLsn);
+        _sequence = newest;
+        Assert.Equal(replies[0].Replace(value, new string('y', bytes)), Execute(renew)[0]);
+    }
+
+    [Theory, Trait("Guarantee", "G38")]
+    [InlineData("getdel text"), InlineData("getset text new"), InlineData("hgetdel hash fields 1 f")]
+    public void What_a_command_takes_away_is_copied_into_its_stored_reply(string command)
+    {
+        Execute(Storing(new string('v', 600_000)) + (b => AddCall(b, "append", "text", "leaves its pages to the sweep")));
+        Execute(b => AddCall(b, command.Split(' ')));
+        Assert.InRange(Store.Find(LongReplies.KeyOf(Store.LastLsn).Span).Location.Length, 600_000, 601_000);
+    }
+
     [Fact]
     public void No_reply_gets_a_page_below_the_feature_level_of_pages()
     {
@@ -120,6 +151,12 @@ public sealed class LongReplyTests : PartTestKit
         }
     }
 
+    private static Action<CommandBatch> Storing(string value) => b =>
+    {
+        b.Add(CommandKind.Set, "text"u8, Bytes(value));
+        AddCall(b, "hset", "hash", "f", value);
+    };
+
     private static string[] RepliesOf(CommandBatch batch) => [.. Enumerable.Range(0, batch.Count).Select(i => Text(batch, i))];
 
     private CommandBatch Stamped(Action<CommandBatch> fill, long sequence)
@@ -133,8 +170,17 @@ public sealed class LongReplyTests : PartTestKit
     private string[] Execute(Action<CommandBatch> fill)
     {
         var batch = Stamped(fill, ++_sequence);
+        int answered = Replies.Count;
         Parts.Executor.Execute(batch);
-        Commit();
+        for (int turn = 0; turn < 10 && Replies.Count == answered; turn++)
+        {
+            Node.RunDiskWork();
+            Commit();
+            foreach (var fetch in Posted.OfType<ValueFetch>()) Parts.Executor.ValuesFetched(fetch);
+            Posted.Clear();
+            Parts.Executor.ResumeHeld();
+        }
+
         return RepliesOf(batch);
     }
 

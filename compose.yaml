@@ -18,7 +18,7 @@ services:
     <<: *node
     hostname: node-1
     command: >-
-      node --config /etc/cluster/cluster.conf
+      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-1 -D akka.remote.dot-netty.tcp.hostname=node-1 -D cluster.resp.announce-port=7379
     ports: ["127.0.0.1:7379:7379", "127.0.0.1:8379:8379"]
     volumes: ["node-1:/var/lib/cluster"]
@@ -27,7 +27,7 @@ services:
     <<: *node
     hostname: node-2
     command: >-
-      node --config /etc/cluster/cluster.conf
+      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-2 -D akka.remote.dot-netty.tcp.hostname=node-2 -D cluster.resp.announce-port=7380
     ports: ["127.0.0.1:7380:7379", "127.0.0.1:8380:8379"]
     volumes: ["node-2:/var/lib/cluster"]
@@ -36,7 +36,7 @@ services:
     <<: *node
     hostname: node-3
     command: >-
-      node --config /etc/cluster/cluster.conf
+      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-3 -D akka.remote.dot-netty.tcp.hostname=node-3 -D cluster.resp.announce-port=7381
     ports: ["127.0.0.1:7381:7379", "127.0.0.1:8381:8379"]
     volumes: ["node-3:/var/lib/cluster"]

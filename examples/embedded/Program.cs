@@ -6,6 +6,7 @@ var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddCluster(options =>
 {
     options.DataDirectory = "data/embedded";
+    options.Standalone = true;
     builder.Configuration.Bind("Cluster", options);
 });
 builder.Services.AddSingleton<IConnectionMultiplexer>(services =>

@@ -10,7 +10,7 @@ namespace Cluster.Hosting.Tests;
 public class ReadmeTests(ITestOutputHelper log)
 {
     /// <summary>.ci/install runs it.</summary>
-    private const string WithoutBash = "`dotnet run -c Release --project src/Cluster.Node -- node`";
+    private const string WithoutBash = "`dotnet run -c Release --project src/Cluster.Node -- node --standalone`";
 
     /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");

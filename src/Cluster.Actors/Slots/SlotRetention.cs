@@ -15,10 +15,8 @@ internal interface ISlotEffects
     /// <summary>An event for the history.</summary>
     void Record(int shard, SlotEventKind kind, SlotStatus standing);
 
-    /// <summary>The slot of that event is gone. Only a caller that keeps a history gets this.</summary>
-    void RecordDrop(SlotEvent last)
-    {
-    }
+    /// <summary>The slot of that event is gone.</summary>
+    void RecordDrop(SlotEvent last);
 }
 
 /// <summary>

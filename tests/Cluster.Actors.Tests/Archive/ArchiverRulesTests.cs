@@ -200,6 +200,16 @@ public sealed class ArchiverRulesTests
         Assert.Equal(0, hourly.Begin(0, static _ => true));
     }
 
+    [Theory]
+    [InlineData(10, 0)]
+    [InlineData(25, null)]
+    public void A_new_leader_takes_the_ordered_snapshot_unless_the_archive_has_it(long newest, int? begun)
+    {
+        var queue = new SnapshotQueue(TimeSpan.Zero);
+        queue.Plan([Status(0) with { NewestSnapshot = newest }], all: false, time: 30, orderedAt: 20);
+        Assert.Equal(begun, queue.Begin(0, static _ => true));
+    }
+
     private static ShardArchiveStatus Status(long held) => new()
     {
         Shard = 0, State = ShardArchiveState.Archiving, Archived = new Lsn(5), ArchivedTime = 0, Committed = new Lsn(9),

@@ -103,14 +103,24 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void Too_many_founders_form_no_cluster_and_say_how_to_go_on()
+    public void More_founders_than_expected_form_one_cluster_whenever_the_others_arrive()
     {
-        var run = new Run(seed: 1, nodes: 3);
-        run.Add();
-        run.AwaitSeeds();
-        run.Settle(20);
-        Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
-        Assert.All(run.Nodes, node => Assert.Contains("1 too many: set bootstrap-expect = 4 on all", node.Core.Waiting));
+        for (int seed = 1; seed <= Loops.Of(300); seed++)
+        {
+            var run = new Run(seed, nodes: 3) { Admits = true };
+            for (int step = 0; step < 40; step++)
+            {
+                if (step == seed % 5) run.Add();
+                if (step == seed % 7) run.Add();
+                run.Step(lossPercent: seed % 4 * 15, crashPercent: seed % 3 * 4);
+                run.CheckOneCluster();
+            }
+
+            foreach (var node in run.Nodes) node.Up = true;
+            run.Settle(40);
+            run.CheckOneCluster();
+            Assert.All(run.Nodes, node => Assert.True(node.Core.Committed is not null, $"seed {seed}: {node.Core.Waiting}"));
+        }
     }
 
     [Fact]

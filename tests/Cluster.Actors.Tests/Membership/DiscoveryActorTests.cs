@@ -99,6 +99,22 @@ public sealed class DiscoveryActorTests : TestKit, INodeHost
     }
 
     [Fact]
+    public async Task A_node_remembers_that_it_was_given_up_although_its_state_cannot_be_written()
+    {
+        await KnownAsync();
+        _files.SyncFolder("/");
+        var newer = _topology.Lineage.Recovered(Guid.NewGuid());
+        _files.Fault = step =>
+            step.Path.Contains(BootstrapFile.FileName) ? new StorageFailedException(StorageFailure.NoSpace, step.Name, step.Path) : null;
+        _file.Save(BootstrapState.Empty with { Committed = _topology, SupersededBy = newer });
+        var restarted = new BootstrapFile(_files.AfterPowerLoss(new Random(1)), "/data");
+        Assert.Equal(newer, restarted.Load().SupersededBy);
+
+        restarted.Save(BootstrapState.Empty with { Committed = _topology with { RecoveryGeneration = 1, Recovery = newer.Recovery } });
+        Assert.Null(restarted.Load().SupersededBy);
+    }
+
+    [Fact]
     public async Task A_restarted_actor_does_not_load_a_state_whose_rename_was_not_synced()
     {
         await KnownAsync();

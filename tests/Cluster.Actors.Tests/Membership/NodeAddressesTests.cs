@@ -12,8 +12,9 @@ public sealed class NodeAddressesTests
     [Fact]
     public void A_heard_address_holds_until_the_topology_lists_another()
     {
-        Assert.True(_addresses.Heard(_node, "new", now: 1));
-        Assert.False(_addresses.Heard(_node, "new", now: 2));
+        Assert.False(_addresses.Heard(_node, "new", now: 0));
+        Assert.True(_addresses.Heard(_node, "new", NodeAddresses.HeldMicros));
+        Assert.False(_addresses.Heard(_node, "new", NodeAddresses.HeldMicros + 1));
         Assert.Equal("new", _addresses.RemoteOf(_node));
         Assert.Equal("newer", _addresses.RemoteOf(_node with { Remote = "newer" }));
     }
@@ -23,8 +24,10 @@ public sealed class NodeAddressesTests
     {
         _addresses.Heard(_node, "listed", now: 0);
         Assert.False(_addresses.Heard(_node, "copy", NodeAddresses.HeldMicros - 1));
-        Assert.True(_addresses.Heard(_node, "copy", NodeAddresses.HeldMicros));
-        Assert.True(_addresses.Heard(_node, "listed", NodeAddresses.HeldMicros + 1));
+        _addresses.Heard(_node, "listed", NodeAddresses.HeldMicros);
+        Assert.False(_addresses.Heard(_node, "copy", 9 * NodeAddresses.HeldMicros)); // This process was paused meanwhile.
+        Assert.True(_addresses.Heard(_node, "copy", 10 * NodeAddresses.HeldMicros));
+        Assert.True(_addresses.Heard(_node, "listed", 10 * NodeAddresses.HeldMicros + 1));
         Assert.Equal("listed", _addresses.RemoteOf(_node));
     }
 

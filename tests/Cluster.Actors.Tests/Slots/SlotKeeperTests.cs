@@ -18,19 +18,21 @@ public sealed class SlotKeeperTests : ISlotEffects
     private readonly ShardDirectory _directory = new(1);
     private readonly SlotRetention _retention;
     private readonly List<SlotStatus> _ordered = [];
+    private readonly SlotHistory _history = new();
     private readonly TableLog _log = new();
     private readonly List<SlotStatus> _news = [];
     private readonly SlotPolicy _policy =
         new() { Replicas = new ReplicationSlotLimits(0, 1000, 0), Others = new ReplicationSlotLimits(0, 5000, 60 * Second) };
     private Configuration _configuration = new(Lsn.None, [.. Members], []);
     private ReplicationSlotTable _table = ReplicationSlotTable.Empty;
+    private bool _knowsLimits = true;
     private long _now = 10_000 * Second;
 
     public SlotKeeperTests()
     {
         _keeper.BeginLeading(_now);
         _directory[0].State = ShardState.Leading;
-        _retention = new SlotRetention(_directory, this);
+        _retention = new SlotRetention(_directory, this) { KnowsLimits = () => _knowsLimits, History = _history };
     }
 
     private List<SlotEventKind> Events { get; } = [];
@@ -39,7 +41,36 @@ public sealed class SlotKeeperTests : ISlotEffects
 
     void ISlotEffects.Alarm(int shard, SlotStatus standing) => _news.Add(standing);
 
-    void ISlotEffects.Record(int shard, SlotEventKind kind, SlotStatus standing) => Events.Add(kind);
+    void ISlotEffects.Record(int shard, SlotEventKind kind, SlotStatus standing)
+    {
+        Events.Add(kind);
+        _history.Add([new SlotEvent(_now, shard, standing.Slot.Name, kind, 0, 0, "")]);
+    }
+
+    void ISlotEffects.RecordDrop(SlotEvent last) => Events.Add(SlotEventKind.Dropped);
+
+    [Fact]
+    public void A_new_leader_records_only_the_events_that_the_history_has_missed()
+    {
+        _history.Add([new(1, 0, "known", SlotEventKind.Created, 0, 0, ""), new(1, 0, "dropped", SlotEventKind.Created, 0, 0, "")]);
+        Record([SlotOperation.Create("known", ReplicationSlotKind.Consumer), SlotOperation.Create("new", ReplicationSlotKind.Consumer)]);
+        for (int i = 0; i < 10; i++) Decide(after: Second);
+        Assert.Equal([SlotEventKind.Created, SlotEventKind.Dropped], Events);
+        Assert.Equal("new", _history.Events[^1].Slot);
+    }
+
+    [Fact]
+    public void No_consumer_loses_its_slot_by_limits_that_may_be_outdated()
+    {
+        _knowsLimits = false;
+        Record([SlotOperation.Create("changes", ReplicationSlotKind.Consumer)]);
+        _log.Write(6000);
+        for (int i = 0; i < 10; i++) Decide(after: Second);
+        Assert.True(_table.Find("changes")!.IsValid);
+        _knowsLimits = true;
+        Decide(after: Second);
+        Assert.False(_table.Find("changes")!.IsValid);
+    }
 
     [Fact]
     public void Slots_of_an_idle_shard_pass_the_record_that_a_replica_waits_to_release_and_then_rest()

@@ -62,7 +62,20 @@ public sealed class StatusVerbTests : IDisposable
 
     [Fact]
     public void An_alarm_of_many_shards_is_one_short_line() =>
-        Assert.Equal(["shards 0, 1, 2, 3, 4, 5, 6, 7 and 92 more: no leader"], NodeAlarms.OfShards("no leader", Enumerable.Range(0, 100)));
+        Assert.Equal("shards 0, 1, 2, 3, 4, 5, 6, 7 and 92 more: no leader", ShardList.Before("no leader", Enumerable.Range(0, 100)));
+
+    [Fact, Trait("Platform", "Linux")]
+    public void A_suggested_command_quotes_what_a_shell_would_split() =>
+        Assert.Equal(("/srv/a-1", @"'my data'\''s'"), (ShellWord.Of("/srv/a-1"), ShellWord.Of("my data's")));
+
+    [Fact, Trait("Platform", "Linux")]
+    public async Task An_export_is_private()
+    {
+        await using var node = await StartAsync();
+        string file = Path.Combine(_folder.Path, "dump.rdb");
+        await RunAsync(0, "export", file, "--at", (await node.Ready.WaitAsync(TimeSpan.FromSeconds(60))).Resp);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(file).UnixFileMode);
+    }
 
     private async Task<NodeHost> StartAsync(params string[] definitions)
     {

@@ -48,30 +48,13 @@ public sealed class ShardAvailabilityTests
     }
 
     [Fact]
-    public void A_node_serves_once_it_has_caught_up_and_then_despite_trouble_of_the_whole_cluster()
+    public void A_node_without_peers_is_readable_if_it_has_a_whole_copy_and_takes_any_age()
     {
         var availability = new ShardAvailability(_node, _directory);
-        var content = TopologyContent.Initial(Guid.NewGuid(), 1, 2, [_leader, Self]);
-        _node.Topology = new TopologySnapshot(1, content, []) { Levels = [FeatureRange.Unsaid, FeatureRange.Unsaid] };
-        Show(ShardId.Meta, ShardState.Replicating);
-        Show(0, ShardState.CatchingUp);
-        Assert.Equal("the replica on this node is catching up (shard 0)", availability.OwnProblem());
-        Show(0, ShardState.Replicating);
-        Assert.Null(availability.OwnProblem());
-
-        Show(0, ShardState.CatchingUp);
-        (_directory[0].IsDiskFull, _directory[0].WritesStopped, _directory[0].Leadership) = (true, true, ShardLeadership.Unknown);
-        Assert.Null(availability.OwnProblem());
-        Assert.NotNull(availability.ReplicationProblem());
-        _node.Topology = _node.Topology with { Levels = [null, null] };
-        Assert.Equal("this node reaches no leader and no majority of the nodes", availability.OwnProblem());
-
-        void Show(int shard, ShardState state)
-        {
-            var cell = _directory[shard];
-            (cell.HasLocalReplica, cell.State, cell.Leadership) = (true, state, new(1, _leader.Id));
-            cell.SetReplicas([new ReplicaStatus(Self.Id, ShardRole.Follower, state, 0, 0)]);
-        }
+        Assert.NotNull(availability.ReadProblem(takesAnyAge: true));
+        (_directory[0].HasLocalReplica, _directory[0].State, _directory[0].CommitLsn) = (true, ShardState.Replicating, 1);
+        Assert.Null(availability.ReadProblem(takesAnyAge: true));
+        Assert.NotNull(availability.ReadProblem(takesAnyAge: false));
     }
 
     [Fact]

@@ -10,23 +10,6 @@ public sealed class OverviewTests
 {
     private static readonly Guid[] Ids = [.. Enumerable.Range(1, 5).Select(number => new Guid(number, 0, 0, new byte[8]))];
 
-    [Theory]
-    [InlineData("L", "healthy", 0)]
-    [InlineData("LF", "healthy", 0)]
-    [InlineData("LFF", "healthy", 1)]
-    [InlineData("LFFFF", "healthy", 2)]
-    [InlineData("LFn", "healthy", 0)]
-    [InlineData("LFF LFc", "degraded", 0)]
-    [InlineData("Lcc", "degraded", 0)]
-    [InlineData("LFFFx", "degraded", 1)]
-    [InlineData("Lxx", "unavailable", -1)]
-    [InlineData("LFF xFF", "unavailable", -1)]
-    public void The_weakest_shard_decides_the_health_and_the_failures_to_spare(string shards, string health, int spare)
-    {
-        var overview = OverviewOf(ViewOf(shards));
-        Assert.Equal((health, spare), (overview.Health, overview.Spare));
-    }
-
     [Fact]
     public void Changes_between_views_become_one_event_for_all_their_shards()
     {
@@ -56,22 +39,20 @@ public sealed class OverviewTests
     public void Top_fits_the_terminal_and_passes_on_no_control_characters(int width, int height)
     {
         const string Hostile = "\e[2J\n\u009b\u202e";
-        var overview = OverviewOf(ViewOf(string.Join(' ', Enumerable.Repeat("LFF", 255).Append("LFx")), Hostile));
+        var health = ClusterHealthTests.Of(string.Join(' ', Enumerable.Repeat("+++", 256).Append("++x")), Hostile);
+        var overview = OverviewDocument.Of("n0", health, TopologyView.Empty, [], new Dictionary<Guid, NodeOverview>());
         string[] lines = [.. new TopText(width, height, hasColours: false).Of(overview, warning: Hostile)];
         Assert.InRange(lines.Length, 1, height);
         Assert.All(lines, line => Assert.Matches($@"\A\P{{C}}{{0,{width}}}\z", line));
         Assert.Equal(height > 1, lines.Any(line => line.StartsWith(@"255    \x1b[2J\n\xc2\x9b\xe2\x80\xae0", StringComparison.Ordinal)));
     }
 
-    private static OverviewDocument OverviewOf(TopologyView view) =>
-        OverviewDocument.Of("n0", view, Ids.ToDictionary(id => id, id => new NodeOverview(id, [], null, [])));
-
     /// <param name="shards">A word per shard and a letter per node: Leader, Follower, catching up, new learner, or x for down.</param>
-    private static TopologyView ViewOf(string shards, string name = "n")
+    private static TopologyView ViewOf(string shards)
     {
         var views = shards.Split(' ').Select((word, shard) =>
             new ShardView(shard, 1, Ids[Math.Max(0, word.IndexOf('L'))], 0, [.. word.Select(ReplicaOf)]));
-        return new(1, [.. Ids.Select((id, i) => new NodeView(id, name + i, "", "", "", "", NodeStatus.Up))], [.. views])
+        return new(1, [.. Ids.Select((id, i) => new NodeView(id, $"n{i}", "", "", "", "", NodeStatus.Up))], [.. views])
         {
             Placement = new([.. Ids.Select(id => new NodePlacement(id, NodeDuty.Serving, 0, 0, 0))], 0, 0),
         };

@@ -88,8 +88,19 @@ public sealed class RouteRightsTests
         _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, Keys));
         Assert.Empty(await SurprisesAsync("of:proxy", All, 401, []));
         _resp.Access.Set("default", [">p"]);
-        Assert.Empty(await SurprisesAsync(null, [.. All.Except([Keys])], 401, []));
+        Assert.Empty(await SurprisesAsync(null, [.. All.Except([Keys])], 401, ["cluster.http.anonymous-writes=on"]));
         Assert.Empty(await SurprisesAsync(":p", All, 401, []));
+    }
+
+    [Theory]
+    [InlineData(">p")]
+    [InlineData("-@write")]
+    public async Task Where_clients_need_a_password_a_new_route_is_closed_to_callers_without_one(string rule)
+    {
+        _resp.Access.Set("default", [rule]);
+        _routes.RemoveAll(route => route.Needs == Keys || AnonymousRoutes.Contain(route));
+        _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, WriteBucket));
+        Assert.Empty(await SurprisesAsync(null, [Probe, Public, SignedIn, Metrics, View, ReadBucket, ReadDatabase], 401, []));
     }
 
     [Fact]

@@ -28,7 +28,10 @@ public sealed class MovedShardsTests
     public void Retired_and_unborn_shards_without_a_leader_are_no_alarm()
     {
         var view = ViewOf(Moving(Moving(ShardMap.Initial(1), MoveGoal.Count, 2).Finished, MoveGoal.Split, 1), nodes: 1);
-        var status = ClusterStatus.Of(view, new Dictionary<Guid, string[]> { [Ids[0]] = [] });
+        var node = new NodeFacts(Ids[0], "n0", NodeDuty.Serving, IsReached: true, []);
+        var shards = view.Shards.Select(shard => new ShardFacts(
+            shard.Shard, shard.Term, shard.Leader, [new(node, true, ReplicaCondition.Current)], [node.Id]) { Life = shard.Life });
+        var status = ClusterStatus.Of(new ClusterHealth(3, [node], [.. shards]), view, []);
         Assert.Equal([1, 2], status.Shards.Select(shard => shard.Shard));
         Assert.Empty(status.Alarms);
         Assert.Equal(["retired", "serving", "serving", "planned", "planned"], TopologyDocument.Of(view).Shards.Select(shard => shard.Life));

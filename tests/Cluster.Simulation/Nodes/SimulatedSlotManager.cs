@@ -52,4 +52,6 @@ internal sealed class SimulatedSlotManager(SimulatedWorld world, NodeProcess pro
         world.Coverage.SlotOrdersOutdated += answer.Verdict == SlotVerdict.Outdated ? 1 : 0;
         _retention?.Answered(answer);
     });
+
+    void ISlotEffects.RecordDrop(SlotEvent last) => throw new InvalidOperationException("the simulation keeps no history");
 }

@@ -41,8 +41,8 @@ internal static class ClusterAlarms
         if (!shards.Any(HasLostMajority)) return $"An election takes a second or two. {ForReplicas(shards)}".TrimEnd();
         string[] down = [.. health.Nodes.Where(node => !node.Runs).Select(node => node.Name)];
         return $"Start {string.Join(", ", down)}: a shard needs a majority of its replicas, and empty nodes cannot stand in. "
-            + "If their folders are lost for good, stop the other nodes and run "
-            + $"`cluster unsafe-recover --data DIR --give-up {string.Join(',', down.Select(ShellWord.Of))}` on their folders "
+            + "If their folders are lost for good, stop all other nodes and run "
+            + $"`cluster unsafe-recover --data DIR --give-up {string.Join(',', down.Select(ShellWord.Of))}` on the survivors "
             + "(docs/operations/repair.md). It shows what would be lost, and `--accept-loss` carries it out.";
     }
 
@@ -53,7 +53,7 @@ internal static class ClusterAlarms
         {
             (ReplicaCondition.Unreached, var name) when replica.Node.IsBehindCut => $"Repair the link to {name}.",
             (ReplicaCondition.Unreached or ReplicaCondition.Stopping, var name) => $"Start {name} again, or remove it.",
-            (ReplicaCondition.DiskFull, var name) => $"Free some disk space on {name}.",
+            (ReplicaCondition.DiskFull, var name) => $"Free some space on the disk of {name}, or make it writable.",
             (ReplicaCondition.MemoryFull, var name) => $"Restart {name} with more memory.",
             (ReplicaCondition.Fenced, var name) => $"Follow the alarm of {name}, whose replica has stopped.",
             var (_, name) => $"Wait for {name} to catch up; if that lasts, check its log, disk and network.",

@@ -40,6 +40,7 @@ public class PlannerTests
         Settle(model);
         Assert.False(model.Holds(0));
         Assert.Equal([0, 8, 8], Loads(model));
+        Assert.All(model.VotersOfShards(), shard => Assert.Equal(2, shard.Voters));
     }
 
     [Fact]
@@ -120,9 +121,12 @@ public class PlannerTests
             Enumerable.Range(0, model.Nodes.Count).Except(serving),
             node => Assert.False(model.Holds(node), "a drained node holds something"));
         int replicas = 1 + first / 20 % 5;
-        Assert.All(
-            model.VotersOfShards(),
-            shard => Assert.Equal(PlacementPlanner.ReplicasOf(shard.Shard, replicas, serving.Length), shard.Voters));
+        Assert.All(model.VotersOfShards(), shard =>
+        {
+            // A meta shard that has shrunk keeps as many copies as the data.
+            int target = PlacementPlanner.ReplicasOf(shard.Shard, replicas, serving.Length);
+            Assert.InRange(shard.Voters, target, Math.Max(target, Math.Min(replicas, serving.Length)));
+        });
         if (regions) return;
         Assert.InRange(serving.Max(model.LoadOf) - serving.Min(model.LoadOf), 0, 1);
         Assert.InRange(serving.Max(model.LeadsOf) - serving.Min(model.LeadsOf), 0, 1);

@@ -1,0 +1,71 @@
+using Cluster.Scenarios.Harness;
+using Xunit;
+
+namespace Cluster.Scenarios.Health;
+
+public sealed class LostDiskScenarios
+{
+    [Fact, Trait("Tier", "3")]
+    public async Task A_first_node_without_seed_nodes_joins_its_cluster_with_an_empty_disk()
+    {
+        using var cluster = new GrowingCluster(3, "cluster.shards=1");
+        var first = (await cluster.StartHealthyAsync())[0];
+        await first.SendAsync("SET", "greeting", "hello");
+        await first.KillAsync();
+        Directory.Delete(first.Folder, recursive: true);
+        await first.StartAsync();
+        Assert.Equal("hello", await first.SendAsync("GET", "greeting"));
+        await first.FollowAsync((await first.AlarmAsync("node-down", "good, run `cluster forget node-1~")).Remedy);
+        await first.IsHealthyAsync();
+    }
+
+    [Fact, Trait("Tier", "3")]
+    public async Task A_copied_folder_links_with_nobody_although_the_others_answer_late()
+    {
+        using var cluster = new ThreeNodes("cluster.shards=1");
+        using var folder = new Folder();
+        var nodes = await cluster.StartHealthyAsync();
+        foreach (var node in nodes) node.Process!.Send(Signal.Stop);
+        Shell.Run("cp", "-r", nodes[2].Folder + "/.", folder.Path);
+        using var copy = new Member("node-3", folder.Path, 0, cluster.SeedNodes);
+        await copy.StartAsync();
+        foreach (var node in nodes) node.Process!.Send(Signal.Continue);
+        Assert.Equal(2, await copy.Process!.ExitCodeAsync());
+        Assert.Empty(copy.Log.Find(0, "linked with"));
+        Assert.All(nodes, node => Assert.Empty(node.Log.Find(0, "is now at")));
+        await nodes[0].IsHealthyAsync();
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task After_a_restore_commands_choose_the_right_cluster_and_retention_ends_the_replaced_one()
+    {
+        using var folder = new Folder();
+        string archive = Path.Combine(folder.Path, "archive");
+        string[] settings = ["cluster.shards=1", $"cluster.archive.url={archive}"];
+        using Member old = new("old", Path.Combine(folder.Path, "old"), 0, settings), next = new("next", old.Folder + "2", 0, settings);
+        await old.StartAsync();
+        await old.SendAsync("SET", "early", "1");
+        string before = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
+        await old.SendAsync("SET", "late", "1");
+        await ArchiveCommand.HasCaughtUpAsync(old);
+        await old.StopAsync();
+        string replaced = Directory.GetDirectories(archive).Single(path => Guid.TryParse(Path.GetFileName(path), out _));
+        await next.RunAsync($"archive restore --from {archive} --latest --to DIR");
+        await next.StartAsync();
+        await next.SendAsync("SET", "new", "1");
+        await ArchiveCommand.HasCaughtUpAsync(next);
+
+        Assert.Contains("record", await ArchiveAsync("find --key new"));
+        Assert.Contains($"using cluster {Guid.Parse(Path.GetFileName(replaced))}",
+            await ArchiveAsync($"restore --time {before} --dry-run"));
+        Assert.DoesNotContain("warning", await next.RunAsync("archive snapshot"));
+        Assert.DoesNotContain("replaced", await ArchiveAsync("retention --keep-for 1 --keep-snapshots 1"));
+        await Poll.UntilAsync("the replaced cluster is deleted", async () =>
+            await ArchiveAsync("retention --keep-for 0 --keep-snapshots 1") is var text && text.Contains("replaced") ? null : text,
+            Poll.ByProcess);
+        Assert.DoesNotContain(Directory.GetFiles(archive, "*", SearchOption.AllDirectories), file => file.Contains(replaced));
+        await ArchiveAsync($"restore --latest --to {old.Folder}3");
+
+        Task<string> ArchiveAsync(string line) => old.RunAsync($"archive {line} --from {archive}");
+    }
+}

@@ -28,7 +28,7 @@ public class CommandTests
         { "MSET a 1 b", "-ERR wrong number of arguments for 'mset' command" },
         {
             "MSET a 1 b 2 c 3",
-            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole"
+            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --standalone"
         },
         { "MSET {t}a 1 {t}b 2", "+OK" },
         { "DBSIZE", ":0" },

@@ -13,12 +13,12 @@ public class TransactionTests
         await using var live = new LiveShards(4);
         await using var client = live.Connect();
         Assert.Equal(
-            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole",
+            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --standalone",
             await ExecAsync(client, ["SET", "{a}x", "1"], ["SET", "{b}x", "1"], ["SET", "{c}x", "1"]));
         Assert.Equal("*3|$-1|$-1|$-1", await client.CallAsync("MGET", "{a}x", "{b}x", "{c}x"));
         Assert.Equal("+OK", await client.CallAsync("WATCH", "{a}x", "{b}x", "{c}x"));
         Assert.Equal(
-            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --whole",
+            "-CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --standalone",
             await ExecAsync(client, ["SET", "{a}x", "1"]));
         Assert.Equal("*1|+OK", await ExecAsync(client, ["SET", "{a}x", "1"]));
     }

@@ -40,7 +40,8 @@ public sealed class PartedKeysTests
     [InlineData("its keys include 'b', 'a'", "MSET b 1 a 1")]
     [InlineData("that was 'a'; its keys include 'b'", "EVAL \"return redis.call('EXISTS', 'a')\" 1 b")]
     public async Task The_reason_names_keys_and_client(string keys, string command) => Assert.Matches(
-        $@"{keys}; the client is 127.0.0.1:\d+ name=mailer\. ", await RepeatDuringMoveAsync("2 RATE 1b", "CLIENT SETNAME mailer", command));
+        $@"--force; {keys}; the client is 127.0.0.1:\d+ name=mailer\s",
+        await RepeatDuringMoveAsync("2 RATE 1b", "CLIENT SETNAME mailer", command));
 
     [Fact]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
@@ -61,7 +62,10 @@ public sealed class PartedKeysTests
             deadline.Token.ThrowIfCancellationRequested();
             Assert.DoesNotMatch("(?m)^-", await node.RepliesAsync(commands));
             string status = (await node.CallAsync("CLUSTER RESHARD STATUS"))!;
-            if (status.Contains("state=cancelled") || status.Contains("state=finished")) return status;
+            if (!status.Contains("state=cancelled") && !status.Contains("state=finished")) continue;
+            string limited = await node.RepliesAsync(["ACL SETUSER ops on nopass +cluster", "AUTH ops x", "CLUSTER RESHARD STATUS"]);
+            Assert.Matches(@"reason=([^;]*--force)?\s+shard=0", limited);
+            return status;
         }
     }
 }

@@ -33,8 +33,10 @@ internal sealed class MoveDriver(
     /// <summary>Puts the reason for a cancellation into the topology, before the decision that another driver may find.</summary>
     public Func<string, Task> RecordReason { get; init; } = static _ => Task.CompletedTask;
 
-    public static string Objecting(string what) =>
-        $"{what}. It could get an error after the move: keep its database whole, give such keys a common {{tag}}, or use --force";
+    /// <summary>The remedy goes before the keys, which some callers do not get.</summary>
+    public static string Objecting(string what) => what.Insert(
+        what.Split("; ")[0].Length,
+        ". It could get an error after the move: keep its database whole, give such keys a common {tag}, or use --force");
 
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()

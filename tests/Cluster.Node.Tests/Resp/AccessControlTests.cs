@@ -66,12 +66,11 @@ public class AccessControlTests
         Assert.StartsWith("*3|:1|+OK|-NOPERM", await app.CallAsync("EXEC"));
     }
 
-    [Theory, InlineData("ACL SETUSER app on", true), InlineData("CONFIG SET timeout 9", true)]
-    [InlineData("CONFIG SET notify-keyspace-events KEA", false)]
-    public async Task A_transaction_with_a_setting_that_cannot_take_effect_in_its_place_does_nothing(string change, bool isShared)
+    [Theory, InlineData("ACL SETUSER app on"), InlineData("CONFIG SET timeout 9")]
+    public async Task A_transaction_that_changes_what_the_cluster_keeps_does_nothing(string change)
     {
         await using var node = new OneNode();
-        if (isShared) node.Services.Share = _ => throw new InvalidOperationException("the change was sent");
+        node.Services.Share = _ => throw new InvalidOperationException("the change was sent");
         foreach (string command in new[] { "MULTI", change, "INCR a" }) await node.CallAsync(command);
         Assert.EndsWith("send that command before MULTI", await node.CallAsync("EXEC"));
         Assert.Equal(":0", await node.CallAsync("EXISTS a"));

@@ -27,7 +27,7 @@ public sealed class SharedCodeTests : IAsyncLifetime
     public async Task Each_change_holds_in_another_shard_once_it_is_answered_although_that_stores_nothing()
     {
         Assert.Equal("-ERR Function not found", await _other.CallAsync("FCALL", "f", "1", "a"));
-        var before = _live.StoreOf(1).LastLsn;
+        long before = _live.StoreOf(1).KeysVersion;
         for (int version = 1; version <= 2; version++)
         {
             Assert.Equal("$1|f", await _client.CallAsync("FUNCTION", "LOAD", "REPLACE", Library("f", version)));
@@ -36,7 +36,7 @@ public sealed class SharedCodeTests : IAsyncLifetime
 
         Assert.Equal("+OK", await _client.CallAsync("FUNCTION", "DELETE", "f"));
         Assert.Equal("-ERR Function not found", await _other.CallAsync("FCALL", "f", "1", "a"));
-        Assert.Equal(before, _live.StoreOf(1).LastLsn);
+        Assert.Equal(before, _live.StoreOf(1).KeysVersion);
     }
 
     [Fact]
@@ -44,12 +44,12 @@ public sealed class SharedCodeTests : IAsyncLifetime
     {
         string[] call = ["EVALSHA", Encoding.ASCII.GetString(ScriptHash.Of("return 7"u8)), "1", "a"];
         Assert.StartsWith("-NOSCRIPT", await _other.CallAsync(call));
-        var before = _live.StoreOf(1).LastLsn;
+        long before = _live.StoreOf(1).KeysVersion;
         await _client.CallAsync("SCRIPT", "LOAD", "return 7");
         Assert.Equal(":7", await _other.CallAsync(call));
         await _client.CallAsync("SCRIPT", "FLUSH");
         Assert.StartsWith("-NOSCRIPT", await _other.CallAsync(call));
-        Assert.Equal(before, _live.StoreOf(1).LastLsn);
+        Assert.Equal(before, _live.StoreOf(1).KeysVersion);
     }
 
     [Theory, InlineData(1), InlineData(5_000_000)]

@@ -55,6 +55,9 @@ internal sealed class MoveGate
     /// <summary>The first command of this leadership that would fail after the move, or empty.</summary>
     public string Objection { get; private set; } = "";
 
+    /// <summary>False while older nodes may run, which would show those keys to any caller.</summary>
+    public required Func<bool> NamesKeys { get; init; }
+
     public bool Serves => IsServing(Phase);
 
     public bool ServesCommitted => IsServing(Committed);
@@ -125,11 +128,12 @@ internal sealed class MoveGate
         command = command with { Use = use };
         if (use.Shard is not { } shard || (shard.Contains(keys) && !NeedsLuck(use.Slot, use.Databases, map))) return;
         Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard"
-            + (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}") + Details(batch, index, map);
+            + Details(batch, index, map, key);
     }
 
-    private static string Details(CommandBatch batch, int index, ShardMap map) =>
-        (CommandHome.SampleOf(batch, index, map) is [_, ..] keys ? $"; its keys include {string.Join<SampleKey>(", ", keys)}" : "")
+    private string Details(CommandBatch batch, int index, ShardMap map, ReadOnlySpan<byte> key = default) => !NamesKeys() ? ""
+        : (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}")
+        + (CommandHome.SampleOf(batch, index, map) is [_, ..] keys ? $"; its keys include {string.Join<SampleKey>(", ", keys)}" : "")
         + (batch.Client.Text is { } client ? $"; the client is {client}" : "");
 
     private string? ObjectionTo(CommandBatch batch, ShardMap map)

@@ -14,7 +14,7 @@ internal sealed class ReplicaParts
         Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
         Throttle = new WriteThrottle(context, options.WalKeepBytes);
         var gate = new DataGate(store, shard, services.Directory.Shares);
-        MoveGate = new MoveGate(shard, store, services.Router);
+        MoveGate = new MoveGate(shard, store, services.Router) { NamesKeys = services.AllowsLevel8 };
         var evaluator = new CommandEvaluator(
             store, services.Hybrid, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
         {

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Actors.PubSub;
 
 namespace Cluster.Node.Resp;
 
@@ -20,9 +19,9 @@ internal static class PostponedCommands
         var (transaction, services) = (router.Transaction!, router.Services);
         var arguments = transaction.ArgumentsOf(index);
         string name = transaction.SpecOf(index).Resolve(arguments)!.Name;
-        if (RefusalOf(name, arguments, router, precedesKeys: transaction.LastOnKeys > index) is { } refusal)
+        if (name is "acl|setuser" or "acl|deluser" or "config|set" && services.Share is not null)
         {
-            router.FailWhole($"ERR {refusal}: send that command before MULTI");
+            router.FailWhole("ERR the cluster's users and settings cannot be changed inside a transaction: send that command before MULTI");
             return;
         }
 
@@ -42,20 +41,5 @@ internal static class PostponedCommands
             if (missesKeys) call.Session.Tracker?.InvalidateAll();
             if (call.Session.Closing) call.Connection.CancelRead();
         }, arguments);
-    }
-
-    /// <summary>For what cannot run late without changing the result.</summary>
-    private static string? RefusalOf(string name, CommandArguments arguments, CommandRouter router, bool precedesKeys)
-    {
-        if (name is "acl|setuser" or "acl|deluser" or "config|set" && router.Services.Share is not null)
-            return "the cluster's users and settings cannot be changed inside a transaction";
-        for (int i = 2; precedesKeys && name == "config|set" && i + 1 < arguments.Count; i += 2)
-        {
-            if (arguments.Is(i, "notify-keyspace-events"u8) && NotificationFlags.TryParse(arguments.Text(i + 1), out var flags)
-                && flags.Bits != router.Backend!.Router.Broker.Notifications.Bits)
-                return "a transaction cannot change the notifications of its own commands";
-        }
-
-        return null;
     }
 }

@@ -18,7 +18,7 @@ internal static class ReshardCommand
     {
         if (router.Backend is not { Directory.Map: var map }) router.Fail(router.Services.Loading);
         else if (arguments.Count == 3 && arguments.Is(2, "STATUS"u8))
-            TopologyCommands.Answer(router, Status(router.Services.Topology.Current));
+            TopologyCommands.Answer(router, Status(router.Services.Topology.Current, router.Session.User.Restrictions is null));
         else if (Parse(arguments, out var verb, out var wish, out int? move) is { } error) router.Fail(error);
         else if (verb == AdminOperation.CancelMove && move is null && !map.IsMoving) router.Fail("ERR no move is under way"u8);
         else if (wish.Goal != MoveGoal.Single || router.TryLevel(FeatureLevels.ClusterState))
@@ -98,11 +98,12 @@ internal static class ReshardCommand
     };
 
     /// <summary>The newest move, then a line per shard and node. The fields are for scripts. Only a line's last may have spaces.</summary>
-    private static StringBuilder Status(TopologyView topology)
+    private static StringBuilder Status(TopologyView topology, bool namesKeys)
     {
         var text = new StringBuilder();
         if (topology is { Move: { } move, Map: { } map })
         {
+            if (!namesKeys) move = move.WithoutKeys();
             var cancelled = map.Shards.Where(shard => shard.BornIn > 0 && shard.LeftIn == shard.BornIn).Select(shard => shard.BornIn);
             Line($"move={move.Move} state={move.State} copied={move.CopiedBytes} total={move.TotalBytes} rate={move.BytesPerSecond} "
                 + $"cancelled-moves={string.Join(',', cancelled.Distinct())} reason={move.Reason.ReplaceLineEndings(" ")}");

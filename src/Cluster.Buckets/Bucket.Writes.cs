@@ -61,6 +61,9 @@ public sealed partial class Bucket
 
     internal TimeSpan BusyTimeout => _options.BusyTimeout;
 
+    /// <summary>The latest time of a request that a deleted bucket of the same name may have run. The first commit stores it.</summary>
+    internal long InheritedHorizon { get; set; }
+
     internal void ReleaseWriter() => _writer.Release();
 
     /// <summary>One write of a <see cref="WriteGroup"/>.</summary>
@@ -106,7 +109,8 @@ public sealed partial class Bucket
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Counters.LastChange;
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
-            if (_options.CommitLog is null) writer.Mapping = (byte)((catalog.Mapping & Buckets.Mapping.NativeFlag) | (byte)Mapping);
+            if (_options.CommitLog is null)
+                writer.Mapping = (Types.Mapping with { IsNative = Buckets.Mapping.Read(catalog.Mapping).IsNative }).Mark;
             return new BucketTransaction(this, pages, writer);
         }
         catch

@@ -119,13 +119,13 @@ public sealed partial class Bucket : IDisposable
     {
         ArgumentNullException.ThrowIfNull(typeOf);
         using var transaction = BeginTransaction();
-        var mapping = new Mapping(Buckets.Mapping.Newest, nativeValues || Types.Mapping.IsNative);
-        var target = new TypedDocuments(_options.Json, () => mapping);
-        // Version2 loads whatever any release has stored.
-        var source = new TypedDocuments(_options.Json, () => Types.Mapping with { Version = BucketMapping.Version2 });
-        new Conversion(transaction, source, target).Run(Find<byte[]>(), typeOf);
+        var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, transaction.FindFirst);
+        transaction.Writer.Initialize();
+        transaction.Writer.Mapping = conversion.Target.Mapping.Mark;
+        foreach (byte[] bson in Find<byte[]>())
+            Conversion.Store(transaction, RawBson.Decode(RawBson.IdOf(bson)), conversion.OfAsync(bson).GetAwaiter().GetResult());
         Commit(transaction.Pages, transaction.Writer.Catalog);
-        _types = target;
+        _types = conversion.Target;
     }
 
     /// <summary>Checks all checksums, documents and indexes. Throws <see cref="BucketError.Corrupt"/> at the first fault.</summary>
@@ -151,9 +151,15 @@ public sealed partial class Bucket : IDisposable
 
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
 
-    private TypedDocuments ReadTypes() => new(_options.Json, () => Buckets.Mapping.Of(_pager, _options.Mapping, _options.NativeValues));
+    private TypedDocuments ReadTypes() => new(_options.Json, () =>
+    {
+        var mapping = Buckets.Mapping.Of(ReadCatalog(), _options);
+        return Enum.IsDefined(mapping.Version)
+            ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = Find() }
+            : throw BucketException.Corrupt($"{Path} has the mapping {mapping.Version}, which this build lacks");
+    });
 
-    private Catalog ReadCatalog()
+    internal Catalog ReadCatalog()
     {
         using var snapshot = _pager.OpenSnapshot();
         return CatalogOf(snapshot);
@@ -163,5 +169,9 @@ public sealed partial class Bucket : IDisposable
     private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);
 
     private Catalog CatalogOf(IPageReader pages, CommitId commit) =>
-        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = _expiry.Notice(Catalog.Read(pages));
+        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = _expiry.Notice(Mapped(Catalog.Read(pages)));
+
+    /// <summary>In a cluster, only clients record a mapping.</summary>
+    private Catalog Mapped(Catalog read) =>
+        _options.CommitLog is null ? read with { Mapping = Buckets.Mapping.Of(read, _options).Mark } : read;
 }

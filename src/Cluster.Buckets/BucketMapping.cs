@@ -1,6 +1,6 @@
 namespace Cluster.Buckets;
 
-/// <summary>How objects become documents (docs/buckets/mappings.md). A file records its mapping.</summary>
+/// <summary>How objects become documents (docs/buckets/mappings.md). A bucket records its mapping.</summary>
 public enum BucketMapping
 {
     /// <summary>As in release 0.2.0: public fields are not stored, Id is an ordinary member, and writes are not checked.</summary>

@@ -41,9 +41,6 @@ public sealed record BucketQuery
     /// <summary>The type for which Where has made this query.</summary>
     internal ClassMap? Class { get; init; }
 
-    /// <summary>A filter that fails on a match which a write may not have meant.</summary>
-    internal BsonDocument? WriteCheck { get; init; }
-
     public static implicit operator BucketQuery(string filter) => new(filter);
 
     public static implicit operator BucketQuery(BsonDocument filter) => new(filter);
@@ -75,6 +72,16 @@ public sealed record BucketQuery
     internal static BucketQuery ForWrite(BucketQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return query.WriteCheck is { } check ? query with { Filter = MemberConditions.Join("$and", query.Filter, check) } : query;
+        return query.And([.. Riders.In(query.Filter, Riders.OnWrite)]);
+    }
+
+    internal BucketQuery And(params BsonDocument[] conditions)
+    {
+        if (conditions is []) return this;
+        var own = OtherId is { } other && Filter.ElementCount == 1
+            ? MemberConditions.Join("$or", Filter, ById(other).Filter)
+                .Add(FilterParser.OnInsert, new BsonDocument(RawBson.IdName, Filter[0][0]))
+            : Filter;
+        return this with { Filter = MemberConditions.Join("$and", [own, .. conditions]) };
     }
 }

@@ -41,34 +41,37 @@ public sealed class BucketTransaction : IDisposable
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
-        Write(writer => Store(writer, _bucket.Types.ReplacementOf(id, document, upsert)));
+        Write(writer => Store(writer, _bucket.Types.ReplacementOf(id, document, upsert)), upsert ? document : null);
 
     internal bool Store(Replacement replacement) => Write(writer => Store(writer, replacement));
 
     /// <summary>Applies the update to every match. Returns the number of matches.</summary>
-    public long Update<T>(BucketQuery query, T update) =>
-        Write(writer => Transform(writer, query, new DocumentUpdate(_bucket.Types.UpdateOf(query, update), writer.Now).Apply));
+    public long Update<T>(BucketQuery query, T update) => Write(writer =>
+    {
+        var change = Compile(ref query, update, upsert: false);
+        return Transform(writer, query, change.Apply);
+    });
 
     /// <summary>Updates every match. Without one, it inserts the fields that the filter fixes to a value, and updates those.</summary>
     public UpsertResult Upsert<T>(BucketQuery query, T update) => Write(writer =>
     {
-        var change = new DocumentUpdate(_bucket.Types.UpdateOf(query, update, upsert: true), writer.Now);
+        var change = Compile(ref query, update, upsert: true);
         long matched = Transform(writer, ForUpsert(query), change.Apply);
         return new UpsertResult(matched, matched > 0 ? null : writer.Insert(Upserted(query, change)));
-    });
+    }, update);
 
     /// <summary>Updates the first match in the query's order. Returns it as it was, or the default if there was none.</summary>
     /// <param name="returnNew">Return the document as it is after the update.</param>
     /// <param name="upsert">Without a match, insert a document as <see cref="Upsert"/> does.</param>
     public T? FindAndUpdate<T>(BucketQuery query, object update, bool returnNew = false, bool upsert = false) => Write(writer =>
     {
-        var change = new DocumentUpdate(_bucket.Types.UpdateOf(query, update, upsert), writer.Now);
+        var change = Compile(ref query, update, upsert);
         var first = First(upsert ? ForUpsert(query) : query);
         byte[]? before = null, after = null;
         writer.Rewrite(first, bson => after = DocumentWriter.KeepId(before = bson, RawBson.Encode(change.Apply(RawBson.Decode(bson)))));
         if (before is null && upsert) writer.Insert(after = Upserted(query, change));
         return Decode<T>(first, returnNew ? after : before);
-    });
+    }, upsert ? update : null);
 
     /// <summary>Deletes the first match in the query's order. Returns it, or the default if there was none.</summary>
     public T? FindAndDelete<T>(BucketQuery query) => Write(writer =>
@@ -172,6 +175,12 @@ public sealed class BucketTransaction : IDisposable
     private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
 
+    private DocumentUpdate Compile<T>(ref BucketQuery query, T update, bool upsert)
+    {
+        (query, var change) = _bucket.Types.UpdateOf(query, update, upsert);
+        return new DocumentUpdate(change, Writer.Now);
+    }
+
     private bool Store(DocumentWriter writer, Replacement request)
     {
         var (id, document, upsert, loadedId, members) = request;
@@ -181,9 +190,12 @@ public sealed class BucketTransaction : IDisposable
         if (loadedId is not null)
         {
             if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
-            var stored = Get(loadedId) ?? new BsonDocument(RawBson.IdName, id);
+            bool isNew = loadedId == Replacement.New;
+            var stored = Get(isNew ? id : loadedId) ?? new BsonDocument(RawBson.IdName, id);
             StoredTypes.Restore(replacement, stored);
-            if (members is not null) UnknownFields.Add(replacement, stored, name => name != RawBson.IdName && !members.Contains(name));
+            if (isNew && stored.Any(field => field.Name != RawBson.IdName && field.Value != replacement.GetValue(field.Name, null)))
+                throw BucketException.Invalid(IdMember.Overwrite);
+            if (members is not null) new KeptFields(members).Add(replacement = replacement.DeepClone().AsBsonDocument, stored);
             id = stored[RawBson.IdName];
         }
 
@@ -205,13 +217,14 @@ public sealed class BucketTransaction : IDisposable
     private T? Decode<T>(CompiledQuery query, byte[]? bson) =>
         bson is null ? default : _bucket.Types.Decode<T>(query.Projection?.Apply(bson) ?? bson);
 
-    private T Write<T>(Func<DocumentWriter, T> write)
+    private T Write<T>(Func<DocumentWriter, T> write, object? upserted = null)
     {
         CheckNotWriting();
         _isWriting = true;
         try
         {
             var result = write(Writer);
+            _bucket.Types.Saved(upserted);
             _isWriting = false;
             return result;
         }

@@ -10,7 +10,7 @@ public class IndexVersionTests : BucketTest
     [InlineData(2)]
     public void Stored_indexes_of_each_version_give_the_same_answers_and_take_writes(int version)
     {
-        var bucket = OpenGolden($"keys-v{version}");
+        var bucket = OpenGolden($"keys-v{version}", Manual with { Mapping = BucketMapping.Version2 });
         bucket.Verify();
         Assert.Equal("2", Ids(bucket, """{"l.n": null}"""));
         Assert.Equal("1", Ids(bucket, """{"l.p": "a", "l.n": 2}"""));

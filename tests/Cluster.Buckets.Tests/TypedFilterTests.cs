@@ -37,6 +37,10 @@ public class TypedFilterTests : BucketTest
             o => o.Tags != null && o.IsPaid, o => o.Tags.Length == 2, o => o.Tags.Length > 1, o => o.Lines.Count <= 1, o => o.Lines.Any(),
             o => o.Tags.Any(tag => tag == "b" || tag == "z"), o => o.Tags.All(tag => tag == "a"), o => o.Counts["k"] == 2,
             o => o.Lines.Any(line => line.Id == 1 && line.Amount > 5), o => o.Lines.All(line => line.Amount < 4),
+            o => o.Rank.ToString() == "", o => o.Name.Replace("a", null) == "bc", o => o.Tags.FirstOrDefault() == null,
+            o => string.Equals(o.Tags.LastOrDefault(), none, StringComparison.InvariantCultureIgnoreCase),
+            o => o.Lines.Any(line => (none == null || line.Id == none.Length) && line.Id < o.Id), o => (int)(o.Weight * 10) == 5,
+            o => Convert.ToInt32(o.Day) == 2, o => Convert.ToInt32(o.Rank) == 0, o => Convert.ToInt64(o.Code.ToString()) == 3,
             o => o.Code > 9, o => o.Weight * 2 >= 0.4, o => o.Letter < 'c', o => o.Day > DayOfWeek.Monday, o => o.Id + 1 == 1,
             o => o.Lines.Count >= 1 && o.Lines[0].Amount == 4, o => o.Counts.ContainsKey("n1"), o => o.Span == TimeSpan.FromDays(2),
         ];
@@ -51,15 +55,28 @@ public class TypedFilterTests : BucketTest
     }
 
     [Fact]
+    public void A_local_time_counts_by_its_instant_in_plain_and_computed_filters()
+    {
+        var (bucket, local) = (Open(), Noon.ToLocalTime());
+        bucket.Insert(Sample(0) with { At = local });
+        Expression<Func<Order, bool>>[] tests =
+        [
+            o => o.At == local, o => o.At.AddDays(o.Id) == local, o => (local - o.At).TotalHours == 0, o => o.At.ToLocalTime() == local,
+            o => o.At.ToLocalTime().Date == local.Date,
+        ];
+        Assert.All(tests, test => Assert.Single(bucket.Find(test)));
+    }
+
+    [Fact]
     public void What_has_no_exact_filter_is_refused()
     {
         var bucket = Open();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         Expression<Func<Order, bool>>[] tests =
         [
-            o => o.Hidden == 1, o => names.Contains(o.Name), o => names.Contains(o.Name.Trim()), o => o.Lines.Contains(new Line(1, 1)),
-            o => o.Name.StartsWith("ab", StringComparison.CurrentCulture), o => o.Name.CompareTo("a") > 0, o => o.Day.ToString() == "1",
-            o => o.Name + o.Kind == "a", o => o.At.ToLocalTime().Hour == 1, o => (byte)o.Id == 1, o => o.Name.GetHashCode() == 1,
+            o => o.Hidden == 1, o => names.Contains(o.Name), o => names.Contains(o.Name.Trim()), o => o == Sample(1),
+            o => o.Day.ToString() == "1", o => o.Name + o.Kind == "a", o => (byte)o.Id == 1, o => o.Name.GetHashCode() == 1,
+            o => o.At.ToLocalTime().ToUniversalTime() > Noon, o => Convert.ToDouble(o.Name) > 1,
         ];
         Assert.All(tests, test => Fails(BucketError.InvalidInput, () => bucket.Where(test)));
     }

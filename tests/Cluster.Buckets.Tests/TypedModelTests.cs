@@ -135,7 +135,7 @@ public partial class TypedModelTests : BucketTest
         var bucket = Open(options: Newest);
         bucket.Insert("""{"_id": 1, "x": 1, "home": {"x": 2}, "lines": [{"sku": "a", "x": 3}, {"sku": "b", "x": 4}]}""");
         var order = bucket.Get<Order>(1)!;
-        order.Lines = [order.Lines[1], new("c")];
+        order.Lines = [order.Lines[1], new("c"), order.Lines[0]];
         bucket.Replace(1, order);
         Assert.Equal(1, bucket.Count("""{"x": 1, "home.x": 2, "lines.0.x": 4, "lines.1.x": {"$exists": false}}"""));
         order.Home = new();
@@ -143,6 +143,43 @@ public partial class TypedModelTests : BucketTest
         Assert.Equal(0, bucket.Count("""{"home.x": 2}"""));
         bucket.Replace(1, bucket.Get<Address>(bucket.Insert(new Address())));
         Assert.False(bucket.Get(1)!.Contains("x"));
+    }
+
+    [Fact]
+    public async Task Saving_a_copy_a_struct_or_a_set_keeps_the_fields_that_its_type_lacks_or_fails()
+    {
+        const string Stored = """{"_id":1,"x":1,"id":1,"at":{"row":1,"x":2},"lines":[{"sku":"a","amount":1,"x":3}]}""";
+        var bucket = BucketClient.For(Open(options: Newest));
+        var shelf = (await bucket.GetAsync<Shelf>(await bucket.InsertAsync(Stored)))!;
+        await bucket.ReplaceAsync(1, shelf);
+        await bucket.ReplaceAsync(1, shelf with { At = new(7) });
+        Assert.Equal(Stored.Replace("row\":1", "row\":7"), await bucket.GetAsync<string>(1));
+        var changed = shelf with { Lines = [shelf.Lines.Single() with { Amount = 2 }] };
+        Assert.Contains("lose its field x", (await Assert.ThrowsAsync<BucketException>(() => bucket.ReplaceAsync(1, changed))).Message);
+        await bucket.ReplaceAsync(1, shelf with { Lines = [new("b"), .. shelf.Lines] });
+        Assert.Equal(1, await bucket.CountAsync("""{"lines.0.x": null, "lines.1.x": 3}"""));
+        await bucket.ReplaceAsync(await bucket.InsertAsync(new Dog()), new Cat());
+        Assert.Equal(0, await bucket.CountAsync("""{"breed": ""}"""));
+    }
+
+    [Fact]
+    public void An_id_may_be_named_in_capitals_or_after_its_class()
+    {
+        var (bucket, older) = (Open(options: Newest), Open("older"));
+        Assert.Equal([1, 2], bucket.InsertMany<object>([new Blog(0, 9), new Post(0, 1)]));
+        Assert.Equal((new Blog(1, 9), new Post(2, 1)), (bucket.Get<Blog>(1), bucket.Get<Post>(2)));
+        Assert.True(older.Insert(new Blog(5, 9)).IsObjectId);
+    }
+
+    [Fact]
+    public void An_update_may_change_what_no_computed_member_reads()
+    {
+        var (bucket, update) = (Open(options: Newest), new BucketUpdate<Person>());
+        bucket.Insert(new Person("a", "b", 1, []));
+        bucket.Update("{}", update.Set(p => p.Age, 2));
+        Assert.Single(bucket.Find<Person>(p => p.Age == 2 && p.Title == "a b: 0"));
+        object[] stale = [update.Set(p => p.Last, "c"), update.Add(p => p.Lines, new Line("a")), new BucketUpdate<Echo>().Set(e => e.N, 1)];
+        Assert.All(stale, own => Assert.Contains("stale", Fails(BucketError.InvalidInput, () => bucket.Update("{}", own)).Message));
     }
 
     [Fact]
@@ -261,6 +298,9 @@ public partial class TypedModelTests : BucketTest
     [Trait("Tier", "2")]
     [InlineData("1")]
     [InlineData("""["var", 1]""")]
+    [InlineData("""["IsMatch", ["value", "String", "a"], "(?=a)", 0]""")]
+    [InlineData("""["culture", "no culture", 0]""")]
+    [InlineData("""["ToLocalTime", ["value", "DateTime", {"$date": 0}], ["value", "String", "No/Zone"]]""")]
     [InlineData("""["Launch", ["var", 0]]""")]
     [InlineData("""["load", "Int32", ["var", 0]]""")]
     [InlineData("""["Select", L, ["Select", L, ["Select", L, L]]]""")]
@@ -286,6 +326,26 @@ public partial class TypedModelTests : BucketTest
         public int? Views { get; set; }
 
         public Guid Code { get; set; } = Guid.NewGuid();
+    }
+
+    private readonly record struct Spot(int Row);
+
+    private sealed record Shelf(int Id, Spot At, HashSet<Line> Lines);
+
+    private sealed record Blog(int BlogId, int OwnerId);
+
+    private sealed record Post(int ID, int BlogId);
+
+    private sealed record Person(string First, string Last, int Age, List<Line> Lines)
+    {
+        public string Title => $"{Name()}: {Lines.Sum(line => line.Amount)}";
+
+        private string Name() => First + " " + Last;
+    }
+
+    private sealed record Echo(int N)
+    {
+        public int Hash => HashCode.Combine(this);
     }
 
     private sealed record Link([property: BsonRepresentation(BsonType.ObjectId)] string Target);

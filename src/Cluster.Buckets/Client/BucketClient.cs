@@ -11,24 +11,20 @@ public sealed class BucketClient : IBucket
     private static readonly BucketStatus NeverWritten = new(0, [new(RawBson.IdName, true, false)], 0, 1, 0, default, 0, 0, 0, false);
 
     private readonly IBucketChannel _channel;
-    private readonly Func<TypedDocuments> _types;
 
-    private BucketClient(IBucketChannel channel, Func<TypedDocuments> types) => (_channel, _types) = (channel, types);
+    private BucketClient(IBucketChannel channel) => _channel = channel;
 
-    private TypedDocuments Types => _types();
+    private TypedDocuments Types => _channel.Types;
 
     /// <summary>Opens or creates a file.</summary>
-    public static IBucket Open(string path, BucketOptions? options = null)
-    {
-        var bucket = Bucket.Open(path, options);
-        return new BucketClient(new FileChannel(bucket, ownsBucket: true), () => bucket.Types);
-    }
+    public static IBucket Open(string path, BucketOptions? options = null) =>
+        new BucketClient(new FileChannel(Bucket.Open(path, options), ownsBucket: true));
 
     /// <summary>For a file that the caller keeps open, such as to replicate it.</summary>
     public static IBucket For(Bucket bucket)
     {
         ArgumentNullException.ThrowIfNull(bucket);
-        return new BucketClient(new FileChannel(bucket, ownsBucket: false), () => bucket.Types);
+        return new BucketClient(new FileChannel(bucket, ownsBucket: false));
     }
 
     /// <summary>For a bucket of a cluster. It connects with the first request, and the first write creates the bucket.</summary>
@@ -37,8 +33,7 @@ public sealed class BucketClient : IBucket
     {
         options ??= new();
         if (!Enum.IsDefined(options.Mapping)) throw new ArgumentOutOfRangeException(nameof(options), "Unknown Mapping.");
-        var types = new TypedDocuments(options.Json, () => new(options.Mapping, options.NativeValues));
-        return new BucketClient(new ClusterChannel(new NodeRing(nodes, name), options), () => types);
+        return new BucketClient(new ClusterChannel(new NodeRing(nodes, name), options));
     }
 
     public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
@@ -130,6 +125,9 @@ public sealed class BucketClient : IBucket
         return WriteAsync("set-expiry", arguments.Add("field", field), reply => reply["changed"].AsBoolean, cancellation);
     }
 
+    public Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues = false, CancellationToken cancellation = default) =>
+        _channel.ConvertAsync(typeOf ?? throw new ArgumentNullException(nameof(typeOf)), nativeValues, cancellation);
+
     public void Dispose() => _channel.Dispose();
 
     public ValueTask DisposeAsync() => new(WorkerPool.Shared.RunAsync(Dispose));
@@ -140,14 +138,15 @@ public sealed class BucketClient : IBucket
     private ValueTask<T?> ReadAsync<T>(string command, BsonDocument arguments, CancellationToken cancellation) =>
         _channel.ReadAsync(command, arguments, cancellation).Select(BucketCommands.Replies.Decode<T>).SingleOrDefaultAsync(cancellation);
 
-    private FindFirst Finder(CancellationToken cancellation) =>
-        query => ReadAsync<BsonDocument>("find", Query(query with { Limit = 1 }), cancellation).AsTask();
+    internal static FindFirst Finder(IBucketChannel channel, CancellationToken cancellation) => query => channel
+        .ReadAsync("find", Query(query with { Limit = 1 }), cancellation).Select(bson => RawBson.Decode(bson))
+        .SingleOrDefaultAsync(cancellation).AsTask();
 
     /// <summary>Repeats a write whose generated number another writer has taken. One of them always succeeds.</summary>
     private Task<T> WriteAsync<T>(
         string command, Func<CommandArguments, BsonDocument> fill, Func<BsonDocument, T> read, CancellationToken cancellation)
     {
-        var write = new CommandArguments(Types, Finder(cancellation));
+        var write = new CommandArguments(Types, Finder(_channel, cancellation));
         return RunAsync(fill(write));
 
         async Task<T> RunAsync(BsonDocument arguments)

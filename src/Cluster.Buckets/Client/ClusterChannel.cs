@@ -36,7 +36,7 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RetryFor, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.AttemptTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
-        (_nodes, _options) = (nodes, options);
+        (_nodes, _options, Types) = (nodes, options, new(options.Json, () => new(options.Mapping, options.NativeValues)));
         var handler = options.Handler ?? new SocketsHttpHandler
         {
             UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = options.AttemptTimeout / 3,
@@ -46,6 +46,8 @@ internal sealed class ClusterChannel : IBucketChannel
         byte[] pair = Encoding.UTF8.GetBytes($"{options.User}:{options.Password}");
         _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(pair));
     }
+
+    public TypedDocuments Types { get; private set; }
 
     private long Now => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -81,6 +83,14 @@ internal sealed class ClusterChannel : IBucketChannel
         }
     }
 
+    public async Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation)
+    {
+        using var untyped = new ClusterChannel(_nodes, _options);
+        var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, BucketClient.Finder(untyped, cancellation));
+        await ClusterMapping.ConvertAsync(untyped, conversion, cancellation).ConfigureAwait(false);
+        Types = conversion.Target;
+    }
+
     public void Dispose() => _http.Dispose();
 
     /// <summary>For a client whose only timeout is that of connecting.</summary>
@@ -108,11 +118,13 @@ internal sealed class ClusterChannel : IBucketChannel
         var body = new ArrayBufferWriter<byte>();
         JsonText.Write(body, RawValue.Document(RawBson.Encode(arguments)), JsonForm.Exact);
         var (query, isInDoubt) = (isWrite ? NewWriteQuery() : "?exact=true", false);
+        byte? mapping = Types.IsUsed ? Types.Mapping.Mark : null;
         long? failedAt = null;
         for (int attempt = 0; ; attempt++)
         {
             int node = _nodes.Current;
-            var (reply, failure) = await AttemptAsync(node, command, query, body.WrittenMemory, cancellation).ConfigureAwait(false);
+            var (reply, failure) = await AttemptAsync(node, command, query, mapping, body.WrittenMemory, cancellation)
+                .ConfigureAwait(false);
             if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
             // An older node refuses an operator or an argument that it lacks before it looks for the receipt.
             if (failure.IsAnswer && !(isInDoubt && IsUnknownToNode(cause))) throw cause;
@@ -137,10 +149,11 @@ internal sealed class ClusterChannel : IBucketChannel
         cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);
 
     private async Task<(ReplyLines?, Failure?)> AttemptAsync(
-        int node, string command, string query, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+        int node, string command, string query, byte? mapping, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, _nodes[node].AbsoluteUri + command + query);
         request.Content = new ReadOnlyMemoryContent(body);
+        if (mapping is not null) request.Headers.Add(ClusterMapping.Header, $"{mapping}");
         // A node that refuses a body while it is being sent closes the connection, and its reason is lost.
         if (body.Length > LargeBodyBytes) request.Headers.ExpectContinue = true;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

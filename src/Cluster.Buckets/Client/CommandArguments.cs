@@ -29,16 +29,19 @@ internal sealed class CommandArguments(TypedDocuments types, FindFirst find)
     public BsonDocument Replace<T>(BsonValue id, T document, bool upsert)
     {
         Objects.Avoid(id);
+        if (upsert) Objects.Upserted.Add(document);
         var ready = types.ReplacementOf(id, document, upsert);
         var arguments = new BsonDocument
         {
             ["id"] = ready.Id, ["document"] = ready.Document, ["upsert"] = upsert, ["loadedId"] = ready.LoadedId ?? BsonNull.Value,
         };
-        return ready.Members is not { } members ? arguments : arguments
-            .Add("members", new BsonDocument(members.Select(name => new BsonElement(name, true))))
-            .Add("anyCase", members.Comparer.Equals(StringComparer.OrdinalIgnoreCase));
+        return arguments.Add("members", ready.Members, ready.Members is not null);
     }
 
-    public BsonDocument Update(BucketQuery query, object update, bool upsert) =>
-        Matches(query).Add("update", types.UpdateOf(query, update, upsert)).Add("upsert", upsert);
+    public BsonDocument Update(BucketQuery query, object update, bool upsert)
+    {
+        if (upsert) Objects.Upserted.Add(update);
+        (query, var change) = types.UpdateOf(query, update, upsert);
+        return Matches(query).Add("update", change).Add("upsert", upsert);
+    }
 }

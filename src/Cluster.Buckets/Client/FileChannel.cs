@@ -9,6 +9,11 @@ internal sealed class FileChannel(Bucket bucket, bool ownsBucket) : IBucketChann
 {
     private readonly WriteQueue _writes = new(commit => commit(bucket), bucket.BusyTimeout);
 
+    public TypedDocuments Types => bucket.Types;
+
+    public Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation) =>
+        WorkerPool.Shared.RunAsync(() => bucket.Convert(typeOf, nativeValues), cancellation);
+
     public async IAsyncEnumerable<byte[]> ReadAsync(
         string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -72,4 +72,12 @@ public interface IBucket : IAsyncDisposable, IDisposable
 
     /// <summary>Deletes documents that long after the date in a field. Null ends that. Returns whether it changed anything.</summary>
     Task<bool> SetExpiryAsync(string field, TimeSpan? after, CancellationToken cancellation = default);
+
+    /// <summary>Stores every document as the newest mapping stores a <typeparamref name="T"/>. Stop the other writers first.</summary>
+    Task ConvertAsync<T>(bool nativeValues = false, CancellationToken cancellation = default) =>
+        ConvertAsync(_ => typeof(T), nativeValues, cancellation);
+
+    /// <summary>The same for a bucket with several types. A document whose type is null stays as it is.</summary>
+    Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues = false, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement ConvertAsync.");
 }

@@ -139,10 +139,7 @@ internal static class BucketCommands
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
                 var loadedId = arguments.Optional("loadedId");
-                var members = arguments.Optional("members") is { } names
-                    ? JsonInput.AsDocument(names, "members").Names
-                        .ToHashSet(arguments.Flag("anyCase") ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal)
-                    : null;
+                var members = arguments.Optional("members") is null ? null : arguments.Document("members");
                 return transaction => new("existed", transaction.Store(new(id, document, upsert, loadedId, members)));
             case "update" or "delete":
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
@@ -157,6 +154,7 @@ internal static class BucketCommands
             case "find-and-modify":
                 var modify = ParseModify(arguments);
                 return transaction => new("document", (BsonValue?)modify(transaction) ?? BsonNull.Value);
+            case ClusterMapping.ConvertStep: return ClusterMapping.ParseStep(arguments);
             case "set-expiry":
                 var (field, after) = (arguments.Text("field"), arguments.Flag("off") ? (TimeSpan?)null : arguments.Seconds("seconds"));
                 return transaction => new("changed", transaction.SetExpiry(field, after));

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -26,11 +28,13 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
         Node node = (name, operands) switch
         {
             ("var", [BsonInt32 { Value: >= 0 and var number }]) when number < variables => scope => scope[number],
-            ("value", [var value]) => _ => value,
+            ("value", [BsonString type, var value]) => Once(() => Scalars.Load(type.Value, value)),
+            ("culture", [BsonString culture, BsonInt32 options]) => Once(() => TextRules.Of(culture.Value, (CompareOptions)options.Value)),
+            ("IsMatch", [var text, BsonString pattern, BsonInt32 options]) =>
+                IsMatch(Part(text), Once(() => filters.ParseRegex(pattern.Value, (RegexOptions)options.Value))),
             ("get", [var owner, BsonArray { Count: 1 or 2 } names, BsonBoolean anyCase, var missing]) when Part(owner) is var parent =>
                 scope => Get(parent(scope), names, anyCase.Value, missing),
             ("load", [BsonString type, var value]) when Part(value) is var stored => scope => Scalars.Load(type.Value, stored(scope)),
-            ("convert", [BsonString type, var value]) when Part(value) is var number => scope => Scalars.Convert(type.Value, number(scope)),
             ("enum", [BsonDocument names, var value]) when Part(value) is var stored => scope => Scalars.NumberOf(stored(scope), names),
             ("matches", [BsonDocument filter]) when filters.Parse(filter, depth) is var test => scope => scope.Matches(test),
             ("strict", [var value, BsonBoolean isRequired]) => Strict(Part(value), isRequired.Value),
@@ -46,6 +50,31 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
 
         Node[] Parts() => Array.ConvertAll(operands, Part);
     }
+
+    private static Node Once(Func<object?> make)
+    {
+        try
+        {
+            object? value = make();
+            return _ => value;
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        {
+            throw BucketException.Invalid($"a bucket cannot compute that: {e.Message}");
+        }
+    }
+
+    private static Node IsMatch(Node text, Node pattern) => scope =>
+    {
+        try
+        {
+            return text(scope) is string input ? ((Regex)pattern(scope)!).IsMatch(input) : null;
+        }
+        catch (RegexMatchTimeoutException e)
+        {
+            throw BucketException.Invalid($"the pattern {e.Pattern} needs over {e.MatchTimeout.TotalSeconds} s for one text");
+        }
+    };
 
     private static Node Call(string name, Node[] operands) => scope =>
         Functions.TryApply(name, Array.ConvertAll(operands, operand => operand(scope)), scope.IsStrict, out object? result)

@@ -3,7 +3,7 @@ using System.Numerics;
 
 namespace Cluster.Buckets;
 
-/// <summary>The operators, methods and properties of a <see cref="Computation"/>, under their .NET names. No culture counts.</summary>
+/// <summary>The operators, methods and properties of a <see cref="Computation"/>, under their .NET names.</summary>
 internal static class Functions
 {
     private static readonly object Unknown = new();
@@ -16,7 +16,7 @@ internal static class Functions
         {
             result = Apply(name, operands);
         }
-        catch (Exception e) when (e is ArithmeticException or ArgumentException)
+        catch (Exception e) when (e is ArithmeticException or ArgumentException or FormatException or InvalidOperationException)
         {
             result = isStrict ? throw BucketException.Invalid($"{name} fails for a document: {e.Message}") : null;
         }
@@ -31,9 +31,18 @@ internal static class Functions
         ("Equal" or "Equals", [var a, var b]) => Equals(a, b),
         ("NotEqual", [_, _]) => Apply("Equal", operands) is false,
         ("Not", [null or bool]) => operands[0] is not true,
+        ("convert", [string type, var number]) => Scalars.Convert(type, number),
+        ("ToInt32" or "ToInt64", [null or string or ValueType and IConvertible and not DateTime])
+            or ("ToDouble" or "ToDecimal", [null or ValueType and IConvertible and not (DateTime or char)]) =>
+            Convert.ChangeType(operands[0] ?? 0, Enum.Parse<TypeCode>(name[2..]), CultureInfo.InvariantCulture),
+        ("Pow", [double a, double b]) => Math.Pow(a, b),
+        ("Sqrt", [double a]) => Math.Sqrt(a),
         ("IsNullOrEmpty", [null or string]) => string.IsNullOrEmpty((string?)operands[0]),
         ("IsNullOrWhiteSpace", [null or string]) => string.IsNullOrWhiteSpace((string?)operands[0]),
         ("CompareOrdinal", [null or string, null or string]) => string.CompareOrdinal((string?)operands[0], (string?)operands[1]),
+        ("Compare" or "CompareTo", [null or string, null or string, TextRules rules]) => rules.Compare(operands[0], operands[1]),
+        ("Equals", [null or string, null or string, TextRules rules]) => rules.Compare(operands[0], operands[1]) == 0,
+        ("Replace", [string text, string or char, null or string or char]) => Replace(text, $"{operands[1]}", $"{operands[2]}"),
         ("Concat", _) when operands.All(part => part is null or string or char or int or long) =>
             string.Concat(operands.Select(part => Convert.ToString(part, CultureInfo.InvariantCulture))),
         (_, [object?[] items, .. var rest]) => OfList(name, items, rest),
@@ -65,8 +74,10 @@ internal static class Functions
         ("Any", []) => items.Length > 0,
         ("All", []) => items.All(item => item is true),
         ("Contains", [var value]) => items.Contains(value),
-        ("First", []) => items.FirstOrDefault(),
-        ("Last", []) => items.LastOrDefault(),
+        ("First", []) => items.First(),
+        ("Last", []) => items.Last(),
+        ("FirstOrDefault", []) => items.FirstOrDefault(),
+        ("LastOrDefault", []) => items.LastOrDefault(),
         ("Min" or "Max", []) when !items.Any(item => item is string) => name == "Min" ? items.Min() : items.Max(),
         ("Sum", [int or long or double or decimal]) => items.OfType<object>().Aggregate(rest[0], (a, b) => Apply("AddChecked", [a, b])),
         ("Average", [double or decimal]) => items.OfType<object>().Count() is > 0 and var count
@@ -87,9 +98,10 @@ internal static class Functions
         ("get_Chars", [int position]) => text.Substring(position, 1)[0],
         ("Substring", [int start]) => text[start..],
         ("Substring", [int start, int length]) => text.Substring(start, length),
-        ("Replace", [string or char, string or char]) => Replace(text, $"{rest[0]}", $"{rest[1]}"),
-        (_, [string or char] or [string or char, false]) => Search(name, text, $"{rest[0]}", StringComparison.Ordinal),
-        (_, [string or char, true]) => Search(name, text, $"{rest[0]}", StringComparison.OrdinalIgnoreCase),
+        ("ToLower", [TextRules rules]) => text.ToLower(rules.Culture),
+        ("ToUpper", [TextRules rules]) => text.ToUpper(rules.Culture),
+        (_, [string or char] or [string or char, TextRules]) =>
+            (rest[^1] as TextRules ?? TextRules.Ordinal).Search(name, text, $"{rest[0]}") ?? Unknown,
         _ => Unknown,
     };
 
@@ -98,17 +110,6 @@ internal static class Functions
         RawBson.CheckSize((long)text.AsSpan().Count(part) * by.Length);
         return text.Replace(part, by, StringComparison.Ordinal);
     }
-
-    private static object Search(string name, string text, string part, StringComparison comparison) => name switch
-    {
-        "Equals" => text.Equals(part, comparison),
-        "StartsWith" => text.StartsWith(part, comparison),
-        "EndsWith" => text.EndsWith(part, comparison),
-        "Contains" => text.Contains(part, comparison),
-        "IndexOf" => text.IndexOf(part, comparison),
-        "LastIndexOf" => text.LastIndexOf(part, comparison),
-        _ => Unknown,
-    };
 
     private static object OfDate(string name, DateTime time, object?[] rest) => (name, rest) switch
     {
@@ -122,7 +123,10 @@ internal static class Functions
         ("DayOfYear", []) => time.DayOfYear,
         ("Date", []) => time.Date,
         ("TimeOfDay", []) => time.TimeOfDay,
-        ("UtcDateTime", []) => time,
+        ("UtcDateTime" or "ToUniversalTime", []) => time,
+        ("ToLocalTime", [string id]) => TimeZoneInfo.TryFindSystemTimeZoneById(id, out var zone)
+            ? TimeZoneInfo.ConvertTimeFromUtc(time, zone)
+            : throw BucketException.Invalid($"the bucket's machine lacks the time zone {id}; install its time zone data"),
         ("AddYears", [int years]) => time.AddYears(years),
         ("AddMonths", [int months]) => time.AddMonths(months),
         ("AddDays", [int days]) => time.AddDays(days),
@@ -164,6 +168,7 @@ internal static class Functions
         {
             ("Floor", []) => T.Floor(a),
             ("Ceiling", []) => T.Ceiling(a),
+            ("Truncate", []) => T.Truncate(a),
             ("Round", []) => T.Round(a),
             ("Round", [int digits]) => T.Round(a, digits),
             _ => OfNumber(name, a, rest),

@@ -27,6 +27,7 @@ internal static class Scalars
                 (nameof(Object), _) => true,
                 (nameof(String), BsonString text) => text.Value,
                 (nameof(Int32), BsonInt32 number) => number.Value,
+                (nameof(Double), BsonDouble number) => number.Value,
                 (nameof(Boolean), BsonBoolean flag) => flag.Value,
                 (nameof(DateTime), BsonInt64 ticks) => new DateTime(ticks.Value),
                 (nameof(TimeSpan), BsonValue ticks and (BsonInt32 or BsonInt64)) => new TimeSpan(ticks.ToInt64()),
@@ -63,31 +64,27 @@ internal static class Scalars
         : new BsonInt64(text.Value.Split(',', StringSplitOptions.TrimEntries).Aggregate(0L, (flags, name) => flags
             | ((names.GetValue(name, null) as BsonInt64)?.Value ?? throw BucketException.Invalid($"the enum has no value {name}"))));
 
-    /// <summary>A cast between numbers.</summary>
-    public static object? Convert(string type, object? value) => value switch
+    /// <summary>A cast between numbers. As in C#, only one from or to a decimal is checked.</summary>
+    public static object? Convert(string type, object? value) => type switch
     {
-        null => null,
-        char number => Convert(type, number),
-        int number => Convert(type, number),
-        uint number => Convert(type, number),
-        long number => Convert(type, number),
-        ulong number => Convert(type, number),
-        float number => Convert(type, number),
-        double number => Convert(type, number),
-        decimal number => Convert(type, number),
-        _ => throw BucketException.Invalid($"a {value.GetType().Name} does not convert to {type}"),
+        _ when value is null => null,
+        nameof(Int32) => Cast<int>(value),
+        nameof(UInt32) => Cast<uint>(value),
+        nameof(Int64) => Cast<long>(value),
+        nameof(UInt64) => Cast<ulong>(value),
+        nameof(Single) => Cast<float>(value),
+        nameof(Double) => Cast<double>(value),
+        nameof(Decimal) => value is float or double ? System.Convert.ToDecimal(value, CultureInfo.InvariantCulture) : Cast<decimal>(value),
+        _ => throw BucketException.Invalid($"a number does not convert to {type}"),
     };
 
-    private static object Convert<T>(string type, T number)
-        where T : INumberBase<T> => type switch
+    private static object Cast<T>(object value)
+        where T : INumberBase<T> => value switch
         {
-            nameof(Int32) => (object)int.CreateTruncating(number),
-            nameof(UInt32) => uint.CreateTruncating(number),
-            nameof(Int64) => long.CreateTruncating(number),
-            nameof(UInt64) => ulong.CreateTruncating(number),
-            nameof(Single) => float.CreateTruncating(number),
-            nameof(Double) => double.CreateTruncating(number),
-            nameof(Decimal) => decimal.CreateTruncating(number),
-            _ => throw BucketException.Invalid($"a number does not convert to {type}"),
+            char or int or uint or long => T.CreateTruncating(System.Convert.ToInt64(value, CultureInfo.InvariantCulture)),
+            ulong number => T.CreateTruncating(number),
+            float or double => T.CreateTruncating(System.Convert.ToDouble(value, CultureInfo.InvariantCulture)),
+            decimal number => T.CreateChecked(number),
+            _ => throw BucketException.Invalid($"a {value.GetType().Name} does not convert to {typeof(T).Name}"),
         };
 }

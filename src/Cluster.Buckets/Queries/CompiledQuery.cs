@@ -3,12 +3,13 @@ using MongoDB.Bson;
 namespace Cluster.Buckets;
 
 /// <summary>A validated query, independent of any bucket.</summary>
-internal sealed class CompiledQuery(BucketQuery? query)
+internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
 {
     private readonly BucketQuery? _query = query;
 
-    public AndFilter Filter { get; init; } =
-        SoleId(query) is { } id ? new([IntervalFilter.Exactly(new(RawBson.IdName), [id])]) : new FilterParser().Parse(query?.Filter);
+    public AndFilter Filter { get; init; } = SoleId(query) is { } id
+        ? new([IntervalFilter.Exactly(new(RawBson.IdName), [id])])
+        : new FilterParser(isVersion1).Parse(query?.Filter);
 
     public OrderedField[] Sort { get; } = query?.Sort is { } sort ? OrderedField.ParseList(sort) : [];
 
@@ -32,6 +33,8 @@ internal sealed class CompiledQuery(BucketQuery? query)
         SoleId(query) is { } id ? [.. new[] { query!.OtherId, JsonInput.WrappedForm(id) }.OfType<BsonValue>()] : [];
 
     public CompiledQuery FilterAlone => new(_query!.Filter) { OtherIds = [] };
+
+    public CompiledQuery UnderVersion1 => _query is null ? this : new(_query, isVersion1: true);
 
     public CompiledQuery WithId(BsonValue id) => new(_query! with { Filter = BucketQuery.ById(id).Filter });
 

@@ -117,7 +117,7 @@ internal sealed class DocumentUpdate
         return value;
     }
 
-    private static IEnumerable<string> NamesOf(BsonValue unset) => unset switch
+    public static IEnumerable<string> NamesOf(BsonValue unset) => unset switch
     {
         BsonString name => [name.Value],
         BsonDocument document => document.Names,

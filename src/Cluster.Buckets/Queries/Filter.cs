@@ -95,6 +95,16 @@ internal abstract class ValueFilter(FieldPath path) : Filter, IValueTest
     protected abstract bool Test(RawValue value);
 }
 
+/// <summary>Matches if the path has no value at all, or one that passes the test.</summary>
+internal sealed class PresentFilter(ValueFilter test) : Filter, IValueTest
+{
+    private readonly ExistsFilter _exists = new(test.Path);
+
+    public override bool Matches(RawValue root) => test.Path.Any(root, this) || !_exists.Matches(root);
+
+    public bool Accepts(RawValue value) => value.Exists && test.Accepts(value);
+}
+
 internal sealed class SuffixFilter(FieldPath path, byte[] suffix) : ValueFilter(path)
 {
     protected override bool Test(RawValue value) => value.Type == BsonType.String && value.Text.EndsWith(suffix);

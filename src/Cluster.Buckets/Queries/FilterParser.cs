@@ -1,10 +1,12 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
 /// <summary>Compiles the conditions of one query or update. It adds the intervals that a condition implies, for the planner.</summary>
-internal sealed class FilterParser
+/// <param name="isVersion1">Compare fractions, and missing fields in arrays, as release 0.2.0 did.</param>
+internal sealed class FilterParser(bool isVersion1 = false)
 {
     /// <summary>Names the element inside $any.</summary>
     public const string This = "$this";
@@ -14,6 +16,9 @@ internal sealed class FilterParser
 
     /// <summary>Has conditions on fields whose names begin with $, such as a type marker.</summary>
     public const string Field = "$field";
+
+    /// <summary>What one of .NET's patterns counts for in the limit of a query's patterns, besides its length.</summary>
+    private const int RegexSize = 2000;
 
     private static readonly string[] Operators = ("$eq $ne $lt $lte $gt $gte $in $nin $between $startsWith $endsWith $regex $options "
         + "$exists $notExists $not $all $size $elemMatch $any $and $or $nor $mod").Split(' ');
@@ -32,6 +37,8 @@ internal sealed class FilterParser
         {
             var (name, value) = (filter.GetElement(i).Name, filter[i]);
             if (name == "$and") parts.AddRange(Branches(name, value, depth, hasThis).SelectMany(branch => branch.Parts));
+            else if (Riders.Read(filter.GetElement(i)) is { } rider)
+                parts.AddRange(Parse(rider.GetValue(Riders.Also, null) as BsonDocument, depth + 1).Parts);
             else if (name == "$or") parts.Add(new OrFilter(Branches(name, value, depth, hasThis)));
             else if (name == "$nor") parts.Add(new NotFilter(new OrFilter(Branches(name, value, depth, hasThis))));
             else if (name == OnInsert) JsonInput.AsDocument(value, name);
@@ -64,6 +71,11 @@ internal sealed class FilterParser
         return new AndFilter(parts);
     }
 
+    /// <summary>A pattern of a typed filter, in .NET's syntax.</summary>
+    public Regex ParseRegex(string pattern, RegexOptions options) => (_patternSize += RegexSize + pattern.Length) <= PatternParser.SizeMax
+        ? new(pattern, options | RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(10))
+        : throw BucketException.Invalid("the query has too many patterns, or too long ones");
+
     /// <summary>Syntax that is compared as a value equals nothing, so its negation would match every document.</summary>
     private static BsonValue Data(FieldPath path, BsonValue value, int depth = 0)
     {
@@ -90,8 +102,24 @@ internal sealed class FilterParser
         ? [.. branches.Select(branch => Parse(JsonInput.AsDocument(branch, $"each element of {name}"), depth + 1, hasThis))]
         : throw BucketException.Invalid($"{name} needs an array of at least one filter");
 
+    /// <summary>Whether the value stands for all numbers to which it is the nearest double.</summary>
+    private bool IsRounded(BsonValue value) => isVersion1 && value is BsonDouble number && Math.Abs(number.Value % 1) > 0;
+
+    private byte[] BoundOf(BsonValue value) =>
+        IsRounded(value) ? KeyInterval.Point(KeyBuffer.Encode(value)).Widen().Low : KeyBuffer.Encode(value);
+
+    private AndFilter AnyOf(FieldPath path, BsonValue[] values)
+    {
+        var points = IntervalFilter.AnyOf(path, values);
+        if (!isVersion1) return new([points]);
+        AndFilter exact = new(points.MatchesNull ? [points, new PresentFilter(points)] : [points]);
+        var near = values.Where(IsRounded)
+            .Select(own => new AndFilter([new IntervalFilter(path, KeyInterval.Prefix(BoundOf(own)))])).ToList();
+        return near is [] ? exact : values is [_] ? near[0] : new([new OrFilter([exact, .. near])]);
+    }
+
     private AndFilter ParseValue(FieldPath path, BsonValue value) =>
-        value.IsBsonRegularExpression ? ParsePattern(path, value, "") : new([IntervalFilter.AnyOf(path, [Data(path, value)])]);
+        value.IsBsonRegularExpression ? ParsePattern(path, value, "") : AnyOf(path, [Data(path, value)]);
 
     private AndFilter ParsePattern(FieldPath path, BsonValue value, BsonValue flags)
     {
@@ -114,20 +142,20 @@ internal sealed class FilterParser
     {
         switch (name)
         {
-            case "$eq": return IntervalFilter.AnyOf(path, [operand]);
-            case "$ne": return new NotFilter(IntervalFilter.AnyOf(path, [Data(path, operand)]));
+            case "$eq": return AnyOf(path, [operand]);
+            case "$ne": return new NotFilter(AnyOf(path, [Data(path, operand)]));
             case "$lt" or "$lte":
-                byte[] high = KeyBuffer.Encode(Data(path, operand));
+                byte[] high = BoundOf(Data(path, operand));
                 return new IntervalFilter(path, new KeyInterval(high[..1], true, high, name == "$lte"));
             case "$gt" or "$gte":
-                byte[] low = KeyBuffer.Encode(Data(path, operand));
+                byte[] low = BoundOf(Data(path, operand));
                 return new IntervalFilter(path, new KeyInterval(low, name == "$gte", low[..1], true));
             case "$in" or "$nin" or "$all" when !operand.IsBsonArray: throw Needs("an array");
             case "$in": return ParseAnyOf(path, operand.AsBsonArray);
             case "$nin": return new NotFilter(ParseAnyOf(path, operand.AsBsonArray));
             case "$all": return ParseAllOf(path, operand.AsBsonArray, depth);
             case "$between":
-                return (Data(path, operand) as BsonArray)?.Select(KeyBuffer.Encode).ToList() is [var from, var to] && from[0] == to[0]
+                return (Data(path, operand) as BsonArray)?.Select(BoundOf).ToList() is [var from, var to] && from[0] == to[0]
                     ? new IntervalFilter(path, new KeyInterval(from, false, to, false))
                     : throw Needs("an array of two values of one type");
             case "$startsWith" or "$endsWith" when !operand.IsString: throw Needs("a string");
@@ -157,9 +185,9 @@ internal sealed class FilterParser
 
     private Filter ParseAnyOf(FieldPath path, BsonArray values)
     {
-        var points = IntervalFilter.AnyOf(path, [.. from value in values where !value.IsBsonRegularExpression select Data(path, value)]);
+        var points = AnyOf(path, [.. from value in values where !value.IsBsonRegularExpression select Data(path, value)]);
         AndFilter[] patterns = [.. values.OfType<BsonRegularExpression>().Select(pattern => ParseValue(path, pattern))];
-        return patterns is [] ? points : new OrFilter([new([points]), .. patterns]);
+        return patterns is [] ? points : new OrFilter([points, .. patterns]);
     }
 
     private Filter ParseAllOf(FieldPath path, BsonArray values, int depth)

@@ -26,6 +26,7 @@ internal sealed class QueryCursor : IDisposable
             query = query.WithId(other);
         }
 
+        if (Mapping.Read(catalog.Mapping).Version == BucketMapping.Version1) query = query.UnderVersion1;
         CheckDirections(pages, catalog, query.Sort, cancellation);
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);

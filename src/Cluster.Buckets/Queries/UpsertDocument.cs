@@ -8,6 +8,7 @@ internal static class UpsertDocument
     public static BsonDocument Of(BsonDocument filter, DocumentUpdate update, Func<long, BsonValue> nextNumber)
     {
         var document = update.Template.Begin();
+        foreach (var marker in Riders.In(filter, Riders.Marker)) document.Merge(marker, overwriteExistingElements: true);
         foreach (var (path, value) in DocumentUpdate.SortDisjoint(FixedBy(filter), field => field.Path, "the filter of the upsert fixes"))
             DocumentUpdate.Set(document, path, value.DeepClone());
         var wanted = document.GetValue(RawBson.IdName, null)?.DeepClone();
@@ -24,7 +25,7 @@ internal static class UpsertDocument
         filter.AsBsonDocument.SelectMany(part => (part.Name, part.Value) switch
         {
             ("$and", _) or ("$or", BsonArray { Count: 1 }) => part.Value.AsBsonArray.SelectMany(FixedBy),
-            (FilterParser.OnInsert, BsonDocument fields) => fields.Select(field => (FieldPath.ParseAny(field.Name), field.Value)),
+            (FilterParser.OnInsert, BsonDocument fields) => fields.Select(field => (FieldPath.Parse(field.Name), field.Value)),
             (['$', ..], _) => [],
             _ => ValuesOf(part.Value).Select(value => (FieldPath.Parse(part.Name), value)),
         });

@@ -19,6 +19,7 @@ internal sealed class ClassMap
         (Id, Marker) = (IdMember.Of(contract, contracts), TypeMarker.Of(type, contracts));
         IsModel = contract.Kind == JsonTypeInfoKind.Object && !IsAnonymous(type);
         IsClosed = IsModel && !contract.Properties.Any(member => member.IsExtensionData);
+        IsCopied = type.IsValueType || type.GetMethod("<Clone>$") is not null;
         HoldsJson = Holds(type, []);
     }
 
@@ -33,6 +34,12 @@ internal sealed class ClassMap
 
     /// <summary>It has members, and a name by which it can be loaded.</summary>
     public bool IsModel { get; }
+
+    /// <summary>The open bucket has written or loaded it as a whole document.</summary>
+    public bool IsDocument { get; set; }
+
+    /// <summary>A struct or a record, whose copy cannot be told from a new one.</summary>
+    public bool IsCopied { get; }
 
     /// <summary>The fields that its members load from.</summary>
     public HashSet<string> KnownNames => field ??= Names(Root.Contract.Properties
@@ -61,14 +68,14 @@ internal sealed class ClassMap
     public static bool IsAnonymous(Type type) => type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
     /// <summary>The type whose contract writes an object of this type: with its marker, whatever the variable's type is.</summary>
-    public Type WrittenAs(Type declared) => Marker?.Own is not null && Contracts.Mapping.IsStrict
+    private Type WrittenAs(Type declared) => Marker?.Own is not null
         && !(Contracts.Writing.TryGetTypeInfo(declared, out var contract) && TypeMarker.In(contract, Type)?.Own is not null)
             ? Marker.Base
             : declared;
 
-    public BsonDocument Write(object value, Type declared)
+    public BsonDocument Write(object value, Type declared, bool addsMarker = true)
     {
-        var document = Contracts.Write(value, Contracts.Writing.GetTypeInfo(WrittenAs(declared)));
+        var document = Contracts.Write(value, Contracts.Writing.GetTypeInfo(addsMarker ? WrittenAs(declared) : declared));
         if (document.TryGetValue(RawBson.IdName, out var id) && (id.IsBsonNull || id == BsonObjectId.Empty))
             document.Remove(RawBson.IdName);
         return document;
@@ -77,7 +84,7 @@ internal sealed class ClassMap
     /// <param name="ownId">The id member's value, if it differs from a generated _id.</param>
     public object Read(byte[] bson, out BsonValue? ownId)
     {
-        var type = Contracts.Mapping.IsStrict && Marker?.Covers(bson) == true ? Marker.Base : Type;
+        var type = Marker?.Covers(bson) == true ? Marker.Base : Type;
         ownId = null;
         if (Id is { IsKey: true, Name: not RawBson.IdName } && RawBson.IdOf(bson).Exists)
         {

@@ -33,6 +33,8 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
         return result;
     }
 
+    public IEnumerable<ClassMap> Documents => _maps.Select(entry => entry.Value).Where(map => map is { IsDocument: true, IsModel: true });
+
     public ClassMap MapOf(Type type) => _maps.GetOrAdd(type, static (type, contracts) => new ClassMap(type, contracts), this);
 
     /// <inheritdoc cref="MemberRules.OtherNames"/>

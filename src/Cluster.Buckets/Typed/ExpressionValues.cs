@@ -10,12 +10,12 @@ namespace Cluster.Buckets;
 /// <summary>Computes the parts of an expression that do not depend on the document, and undoes the compiler's conversions.</summary>
 internal static class ExpressionValues
 {
-    public static bool IsConstant(Expression expression)
-    {
-        var search = new FreeParameters();
-        search.Visit(expression);
-        return search.Found.Count == 0;
-    }
+    public static bool IsConstant(Expression expression) => Parts.Of(expression).FreeParameters.Count == 0;
+
+    /// <summary>Whether it applies one of these members of the framework to the document.</summary>
+    public static bool Names(Expression expression, params string[] names) => Parts.Of(expression).All.Exists(part =>
+        ((part as MemberExpression)?.Member ?? (part as MethodCallExpression)?.Method) is { } member
+        && names.Contains(member.Name) && IsOfFramework(member.DeclaringType) && !IsConstant(part));
 
     public static object? Evaluate(Expression expression) => expression switch
     {
@@ -89,20 +89,24 @@ internal static class ExpressionValues
         or (>= TypeCode.Char and <= TypeCode.UInt64, TypeCode.Decimal)
         or (TypeCode.Single, TypeCode.Double);
 
-    private sealed class FreeParameters : ExpressionVisitor
+    private sealed class Parts : ExpressionVisitor
     {
-        public HashSet<ParameterExpression> Found { get; } = [];
+        public List<Expression> All { get; } = [];
 
-        protected override Expression VisitParameter(ParameterExpression node)
+        public HashSet<ParameterExpression> FreeParameters { get; } = [];
+
+        public static Parts Of(Expression expression)
         {
-            Found.Add(node);
-            return node;
+            var parts = new Parts();
+            parts.Visit(expression);
+            return parts;
         }
 
-        protected override Expression VisitLambda<T>(Expression<T> node)
+        public override Expression? Visit(Expression? node)
         {
-            Visit(node.Body);
-            Found.ExceptWith(node.Parameters);
+            if (base.Visit(node) is { } part) All.Add(part);
+            if (node is ParameterExpression parameter) FreeParameters.Add(parameter);
+            if (node is LambdaExpression lambda) FreeParameters.ExceptWith(lambda.Parameters);
             return node;
         }
     }

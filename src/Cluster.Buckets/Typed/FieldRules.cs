@@ -78,12 +78,24 @@ internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) :
     private void Settle(JsonTypeInfo contract)
     {
         bool endsCycles = given.ReferenceHandler is null;
+        var leftOut = new List<JsonPropertyInfo>();
         foreach (var member in contract.Properties.ToList())
         {
             if (member is not { AttributeProvider: FieldInfo field, Get: { } get }) continue;
-            if (t_clashing!.Contains(field.Name) || !IsStored(member, field)) contract.Properties.Remove(member);
+            if (t_clashing!.Contains(field.Name) || !CanStore(member, field)) contract.Properties.Remove(member);
+            else if (!mapping.FollowsModel && !given.IncludeFields && !field.IsDefined(typeof(JsonIncludeAttribute))) leftOut.Add(member);
             else if (endsCycles && !field.FieldType.IsValueType)
                 member.Get = owner => get(owner) is { } value && t_owners?.Exists(open => open == value) != true ? value : null;
+        }
+
+        leftOut.ForEach(member => contract.Properties.Remove(member));
+        if (mapping.IsUnsettled && leftOut is [var first, ..])
+        {
+            var isShown = new Lazy<bool>(() => mapping.LeavesOut(NamesOf(contract.Properties), NamesOf(leftOut)));
+            contract.OnSerializing += _ =>
+            {
+                if (!isShown.Value) throw Mapping.Doubt(contract.Type, first.Name);
+            };
         }
 
         if (!endsCycles || contract.Type.IsValueType) return;
@@ -91,12 +103,13 @@ internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) :
         contract.OnSerialized += _ => t_owners?.RemoveAt(t_owners.Count - 1);
     }
 
-    private bool IsStored(JsonPropertyInfo member, FieldInfo field)
+    private static string[] NamesOf(IEnumerable<JsonPropertyInfo> members) =>
+        [.. from member in members where member is { Get: not null, Name: not RawBson.IdName } select member.Name];
+
+    private bool CanStore(JsonPropertyInfo member, FieldInfo field)
     {
         var type = Nullable.GetUnderlyingType(field.FieldType) ?? field.FieldType;
-        bool isWanted = mapping.FollowsModel || given.IncludeFields || field.IsDefined(typeof(JsonIncludeAttribute));
-        bool canBeStored = IsData(type) || member.CustomConverter is not null || member.AssociatedParameter is not null
+        return IsData(type) || member.CustomConverter is not null || member.AssociatedParameter is not null
             || given.Converters.Any(converter => converter.CanConvert(type));
-        return canBeStored && isWanted;
     }
 }

@@ -11,6 +11,11 @@ namespace Cluster.Buckets;
 /// <summary>The member that identifies an object. One that is not named _id keeps its own field too, for the filters that use it.</summary>
 internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)
 {
+    public const string Overwrite = "the upsert of a new object with an unset id would overwrite another; "
+        + "give it an id, save the loaded object, replace without upsert, or Convert to Version3, whose Insert generates ids";
+
+    private const StringComparison AnyCase = StringComparison.OrdinalIgnoreCase;
+
     public static readonly BsonValue[] Unset =
     [
         BsonNull.Value, BsonObjectId.Empty, 0, "", Guid.Empty.ToString(), new BsonBinaryData(Guid.Empty, GuidRepresentation.Standard),
@@ -42,10 +47,23 @@ internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)
         var stored = type.Properties.Where(member => !contracts.IsIgnored(member)).ToList();
         var found = stored.Find(member => member.Name == RawBson.IdName)
             ?? stored.Find(IsMarked)
-            ?? stored.Find(member => member.AttributeProvider is MemberInfo { Name: "Id" }
-                && AttributeOf<JsonPropertyNameAttribute>(member) is null);
+            ?? Named(own => own.Name == "Id");
+        if (contracts.Mapping.IsStrict)
+            found ??= Named(own => own.Name == "ID") ?? Named(own => own.Name.Equals($"{own.DeclaringType!.Name}Id", AnyCase));
         return found is null ? null : new IdMember(found, contracts.Mapping);
+
+        // The members of a base class come last.
+        JsonPropertyInfo? Named(Func<MemberInfo, bool> isId) => stored.FindLast(member =>
+            member.AttributeProvider is MemberInfo own && isId(own) && AttributeOf<JsonPropertyNameAttribute>(member) is null);
     }
+
+    /// <summary>Whether the program has left the id unset. A 0 that it had to pass or to initialize is a key like any other.</summary>
+    public bool IsLeftUnset(object owner) => member.Get!(owner) switch
+    {
+        0 or 0L => member.PropertyType == _type && member is { IsRequired: false, Set: not null }
+            && member.AssociatedParameter is not { HasDefaultValue: false, IsMemberInitializer: false },
+        var id => id is "" || id is Guid uuid && uuid == Guid.Empty,
+    };
 
     public static bool IsUnset(BsonValue? id) => id is null or BsonArray or BsonInt64 { Value: 0 } || Unset.Contains(id);
 

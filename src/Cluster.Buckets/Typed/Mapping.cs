@@ -1,4 +1,4 @@
-using Cluster.Storage.Buckets;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -8,7 +8,7 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     public const BucketMapping Newest = BucketMapping.Version3;
 
     /// <summary>In the file's byte, beside the version.</summary>
-    public const byte NativeFlag = 0x80;
+    private const byte NativeFlag = 0x80, UnsettledFlag = 0x40;
 
     /// <summary>Public fields, a member named Id and the attributes of MongoDB.Bson count, and a write must not lose a member.</summary>
     public bool FollowsModel => Version >= BucketMapping.Version2;
@@ -16,24 +16,45 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     /// <summary>All that would change a working call of an earlier release: generated numbers, defaults, markers and checks.</summary>
     public bool IsStrict => Version >= BucketMapping.Version3;
 
-    /// <summary>The file is from release 0.2.0, but nothing says that the program is: 0.3.0 leaves no mark in such a file.</summary>
-    public bool IsInDoubt { get; private init; }
+    /// <summary>With Version1: the file is from 0.2.0, but the program may not be. With Version3: a conversion has not ended.</summary>
+    public bool IsUnsettled { get; init; }
 
-    public static Mapping Of(Pager pager, BucketMapping? chosen, bool isNative)
+    /// <summary>The file's documents, which show how its types were stored.</summary>
+    public IEnumerable<BsonDocument> Documents { get; init; } = [];
+
+    public byte Mark => (byte)((byte)Version | (IsNative ? NativeFlag : 0) | (IsUnsettled ? UnsettledFlag : 0));
+
+    /// <summary>The version is 0 if none is recorded.</summary>
+    public static Mapping Read(byte mark) =>
+        new((BucketMapping)(mark % UnsettledFlag), (mark & NativeFlag) != 0) { IsUnsettled = (mark & UnsettledFlag) != 0 };
+
+    /// <summary>What the next write records in a file.</summary>
+    public static Mapping Of(Catalog catalog, BucketOptions options)
     {
-        using var pages = pager.OpenSnapshot();
-        byte mark = Catalog.Read(pages).Mapping;
-        var version = chosen ?? (mark == 0 ? Infer(pages) : (BucketMapping)(mark & ~NativeFlag));
-        if (!Enum.IsDefined(version)) throw BucketException.Corrupt($"{pager.Path} has the mapping {version}, which this build lacks");
-        bool isInDoubt = chosen is null && version == BucketMapping.Version1;
-        return new Mapping(version, isNative || (mark & NativeFlag) != 0) { IsInDoubt = isInDoubt };
-
-        BucketMapping Infer(PageSnapshot file) =>
-            file.PageCount == 0 || isNative || Catalog.Read(file).Indexes.Any(index => index.Version != KeyVersion.First)
-                ? BucketMapping.Version2
-                : BucketMapping.Version1;
+        var recorded = Read(catalog.Mapping);
+        if (options.Mapping is { } chosen) return new(chosen, recorded.IsNative);
+        if (options.NativeValues && recorded.IsUnsettled) return new(BucketMapping.Version2, false);
+        return catalog.Mapping != 0 ? recorded
+            : options.NativeValues || catalog.Indexes.Any(index => index.Version != KeyVersion.First) ? new(BucketMapping.Version2, false)
+            : new(BucketMapping.Version1, false) { IsUnsettled = true };
     }
+
+    public static BucketException Doubt(Type type, string field) => BucketException.Invalid(
+        $"the file is from release 0.2.0, but does not show that {type.Name}'s public field {field} is to be left out. "
+        + "Set BucketOptions.Mapping to Version2 to load and store public fields, or to Version1 to leave them out");
+
+    /// <summary>Whether the file has objects with these members, and none of them has one of the fields.</summary>
+    public bool LeavesOut(string[] members, string[] fields) => (
+        from stored in Documents.SelectMany(ObjectsIn)
+        let names = stored.Names.Except([RawBson.IdName, "$type", .. fields]).ToHashSet()
+        where names.SetEquals(members)
+            || (names.Intersect(members).Count() > 1 && (names.IsSubsetOf(members) || names.IsSupersetOf(members)))
+        select fields.Any(stored.Contains)).Distinct().Take(2).ToList() is [false];
 
     /// <summary>Whether an id member whose field is null, zero or empty is loaded from _id, as one without a field always is.</summary>
     public bool FillsUnsetId(bool isObjectId) => isObjectId ? Version == BucketMapping.Version2 : FollowsModel;
+
+    private static IEnumerable<BsonDocument> ObjectsIn(BsonValue value) => value is BsonDocument document
+        ? document.Values.SelectMany(ObjectsIn).Append(document)
+        : (value as BsonArray ?? []).SelectMany(ObjectsIn);
 }

@@ -52,7 +52,11 @@ internal static class MemberConditions
     public static BsonDocument Has(this StoredMember member, BsonDocument condition, BsonDocument? ofId = null)
     {
         var (own, id) = (On(member.Path, condition), On(RawBson.IdName, ofId ?? condition));
-        if (member.Id is null && member.Contracts.Mapping.IsStrict) return Loaded(member.Steps, "", path => On(path, condition));
+        bool isStrict = member.Contracts.Mapping.IsStrict;
+        // A program of 0.3.0 finds the documents that lack a member by comparing it with null.
+        bool hasDefaults = isStrict || condition.GetValue("$eq", null) is not BsonNull;
+        if (member.Id is null && (isStrict || !member.OmitsDefault))
+            return Loaded(member.Steps, "", path => On(path, condition), hasDefaults);
         if (member.Id?.Name == RawBson.IdName) return id;
         if (member.OmitsDefault && new FilterParser().Parse(On("v", condition))
             .Matches(new BsonDocument("v", member.Store([Activator.CreateInstance(member.Type)])[0])))
@@ -74,8 +78,7 @@ internal static class MemberConditions
         {
             var test = member.Has(member.MayBeObjectId && others is not [] ? new("$in", others.AddRange(values)) : condition);
             // An upsert takes no fields from alternatives.
-            bool hasAlternatives = (member.Contracts.Mapping.IsStrict && test.Contains("$or"))
-                || (member.MayBeObjectId && others is not []);
+            bool hasAlternatives = test.Contains("$or") || (member.MayBeObjectId && others is not []);
             return hasAlternatives && values is [var value] ? test.Add(FilterParser.OnInsert, new BsonDocument(member.Path, value)) : test;
         }
 
@@ -95,21 +98,20 @@ internal static class MemberConditions
     private static string Below(string path, string name) => path == "" ? name : $"{path}.{name}";
 
     /// <summary>Applies a test at the end of a path, on which a missing field has another name or stands for a default.</summary>
-    private static BsonDocument Loaded(StoredMember[] steps, string parent, Func<string, BsonDocument> test, bool byOtherName = false)
+    private static BsonDocument Loaded(
+        StoredMember[] steps, string parent, Func<string, BsonDocument> test, bool hasDefaults = true, bool byOtherName = false)
     {
         if (steps is not [var step, .. var rest]) return test(parent);
         string path = Below(parent, byOtherName ? step.OtherName! : step.Name);
-        var stored = Loaded(rest, path, test);
+        var stored = Loaded(rest, path, test, hasDefaults);
         var absent = parent == "" ? Absent(path) : Join("$and", Absent(path), On(parent, new("$ne", BsonNull.Value)));
         if (!byOtherName && step.OtherName is not null)
-            return Join("$or", Join("$and", stored, Negate(absent)), Join("$and", absent, Loaded(steps, parent, test, byOtherName: true)));
+            return Join("$or", Join("$and", stored, Negate(absent)), Join("$and", absent, Loaded(steps, parent, test, hasDefaults, true)));
+        bool matchesAbsent = new FilterParser().Parse(test("v")).Matches(new BsonDocument());
+        // Before Version3 a default only takes a match away, because programs rely on a missing field to tell types apart.
+        if (!hasDefaults || (!step.Contracts.Mapping.IsStrict && matchesAbsent == step.IsNegated)) return stored;
         if (step.Default() is not { IsBsonNull: false } value) return stored;
-        var trial = new FilterParser().Parse(Loaded(rest, "v", test));
-        return (trial.Matches(new BsonDocument("v", value)), trial.Matches(new BsonDocument())) switch
-        {
-            (true, false) => Join("$or", stored, absent),
-            (false, true) => Join("$and", stored, Negate(absent)),
-            _ => stored,
-        };
+        if (new FilterParser().Parse(Loaded(rest, "v", test)).Matches(new BsonDocument("v", value)) == matchesAbsent) return stored;
+        return matchesAbsent ? Join("$and", stored, Negate(absent)) : Join("$or", stored, absent);
     }
 }

@@ -14,6 +14,8 @@ internal sealed class ObjectWrite(TypedDocuments types, FindFirst find, bool isI
 
     public bool NeedsNumbers => _objects.Exists(added => added.NeedsNumber);
 
+    public List<object?> Upserted => field ??= [];
+
     private ObjectIds Ids => types.Ids;
 
     /// <summary>The numbers that the application has chosen.</summary>
@@ -76,6 +78,7 @@ internal sealed class ObjectWrite(TypedDocuments types, FindFirst find, bool isI
 
     public void Complete()
     {
+        Upserted.ForEach(types.Saved);
         foreach (var added in _objects)
         {
             var (value, id) = (added.Value, added.Document[RawBson.IdName]);

@@ -31,6 +31,9 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     /// <summary>Set for the document itself.</summary>
     public ClassMap? Class { get; init; }
 
+    /// <summary>A filter negates its test of this place.</summary>
+    public bool IsNegated { get => Parent?.IsNegated ?? field; init; }
+
     /// <summary>Set for the id member of the document itself.</summary>
     public IdMember? Id => Parent?.Class?.Id is { } id && id.Name == Name ? id : null;
 

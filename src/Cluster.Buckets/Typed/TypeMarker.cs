@@ -30,15 +30,18 @@ internal sealed record TypeMarker(Type Base, string Name, BsonValue? Own, BsonAr
     public bool Covers(byte[] bson) =>
         RawValue.Document(bson).Field(Encoding.UTF8.GetBytes(Name)) is { Exists: true } kind && Values.Contains(RawBson.Decode(kind));
 
-    /// <summary>The subclass's documents. Earlier releases wrote some without a marker; those are known by a field of their own.</summary>
+    /// <summary>The subclass's documents. Earlier releases wrote some without a marker; Version3 knows those by their fields.</summary>
     public BsonDocument Filter(ClassMap map)
     {
         var inherited = map.Contracts.MapOf(Base).Root.Members.Select(member => member.Name).ToList();
         var own = map.Root.Members.Where(member => !inherited.Contains(member.Name)).ToList();
-        var unmarked = own.Count > 0 ? HasAny(own) : Always(Base.IsAbstract);
+        bool isStrict = map.Contracts.Mapping.IsStrict;
+        var unmarked = isStrict && own.Count > 0 ? HasAny(own) : Always(Base.IsAbstract || !isStrict);
         var filter = Join("$or", On(Name, new("$in", Values)), Join("$and", Absent(Name), unmarked));
-        return Own is null ? filter : filter.Add(FilterParser.OnInsert, new BsonDocument(Name, Own));
+        return Join("$and", isStrict ? filter : Riders.Of(Riders.Also, filter), OnInsert());
     }
+
+    public BsonDocument OnInsert() => Own is null ? [] : Riders.Of(Riders.Marker, new(Name, Own));
 
     private static IEnumerable<Type> ClassesAbove(Type type) => type.BaseType is { } parent ? ClassesAbove(parent).Append(parent) : [];
 

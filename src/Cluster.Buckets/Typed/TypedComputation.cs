@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.RegularExpressions;
 using MongoDB.Bson;
 using static Cluster.Buckets.ExpressionValues;
 
@@ -9,7 +10,12 @@ namespace Cluster.Buckets;
 /// <summary>Translates a C# expression into the program of a <see cref="Computation"/>, or refuses it.</summary>
 internal sealed class TypedComputation(LambdaExpression lambda, StoredMember root)
 {
+    private static readonly Expression True = Expression.Constant(true), False = Expression.Constant(false);
+
     private readonly List<(ParameterExpression Parameter, StoredMember? Place)> _variables = [(lambda.Parameters[0], root)];
+
+    /// <summary>Set inside an operation on days or local times, which takes a local constant by its digits.</summary>
+    private bool _isByDigits;
 
     /// <summary>The stored value from which a member is loaded.</summary>
     public static BsonArray Stored(StoredMember member) => member.Parent is { } parent ? Get(Stored(parent), member) : ["var", 0];
@@ -52,21 +58,34 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         return ["load", type, new BsonArray { "enum", names, term.Program }];
     }
 
-    private static BsonArray Constant(object? value, Expression source) =>
+    private BsonArray Constant(object? value, Expression source) =>
     [
-        "load", NameOf(value?.GetType() ?? typeof(string)) ?? throw Refuse(source, "compare its members or elements"),
-        new BsonArray
+        "value", NameOf(value?.GetType() ?? typeof(string)) ?? throw Refuse(source, "compare its members or elements"),
+        Scalars.Store(value switch
         {
-            "value", Scalars.Store(value switch
-            {
-                Enum => Convert.ChangeType(value, Plain(value.GetType()), CultureInfo.InvariantCulture),
-                DateTime time => time.Ticks,
-                DateTimeOffset time => time.UtcTicks,
-                DateOnly day => day.ToDateTime(default).Ticks,
-                _ => value,
-            }),
-        },
+            Enum => Convert.ChangeType(value, Plain(value.GetType()), CultureInfo.InvariantCulture),
+            DateTime time => (_isByDigits ? time : ValueConverters.InstantOf(time, root.Contracts.Mapping.IsNative)).Ticks,
+            DateTimeOffset time => time.UtcTicks,
+            DateOnly day => day.ToDateTime(default).Ticks,
+            _ => value,
+        }),
     ];
+
+    /// <summary>The rules that the last arguments of a string's method name; null if they are the ordinal ones.</summary>
+    private static TextRules? RulesOf(MethodCallExpression call, object?[] arguments)
+    {
+        var comparison = (StringComparison?)Array.Find(arguments, argument => argument is StringComparison);
+        bool isTurkish = call.Method.Name is "ToLower" or "ToUpper" && CultureInfo.CurrentCulture.TextInfo.ToLower('I') != 'i';
+        if (arguments is [] && !isTurkish && call.Method.Name is not ("Compare" or "CompareTo")) return null;
+        var culture = comparison >= StringComparison.InvariantCulture
+            ? CultureInfo.InvariantCulture
+            : arguments.OfType<CultureInfo>().FirstOrDefault(CultureInfo.CurrentCulture);
+        bool ignoresCase = arguments.Contains(true) || $"{comparison}".EndsWith("IgnoreCase", StringComparison.Ordinal);
+        bool needsNoCulture = culture.Name == "" && call.Method.Name is "ToLower" or "ToUpper";
+        return new(culture, comparison >= StringComparison.Ordinal || needsNoCulture || !TextRules.HasCultures
+            ? ignoresCase ? CompareOptions.OrdinalIgnoreCase : CompareOptions.Ordinal
+            : ignoresCase ? CompareOptions.IgnoreCase : CompareOptions.None);
+    }
 
     private static Expression Unboxed(Expression value) =>
         value is UnaryExpression { NodeType: ExpressionType.Convert, Method: null, Type.IsValueType: false } cast
@@ -91,14 +110,15 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private BsonArray Compute(Expression value) => value switch
     {
+        ConditionalExpression choice when IsConstant(choice.Test) => Of(Evaluate(choice.Test) is true ? choice.IfTrue : choice.IfFalse),
         ConditionalExpression choice => ["if", Of(choice.Test), Of(choice.IfTrue), Of(choice.IfFalse)],
+        BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } test when IsNull(test.Left) || IsNull(test.Right) =>
+            CompareWithNull($"{test.NodeType}", IsNull(test.Left) ? test.Right : test.Left),
         BinaryExpression { Method: { } own } when !IsOfFramework(own.DeclaringType) => throw Refuse(value, "it has its own operator"),
-        BinaryExpression { NodeType: ExpressionType.AndAlso } both => ["if", Of(both.Left), Of(both.Right), Constant(false, value)],
-        BinaryExpression { NodeType: ExpressionType.OrElse } both => ["if", Of(both.Left), Constant(true, value), Of(both.Right)],
+        BinaryExpression { NodeType: ExpressionType.AndAlso } both => Of(Expression.Condition(both.Left, both.Right, False)),
+        BinaryExpression { NodeType: ExpressionType.OrElse } both => Of(Expression.Condition(both.Left, True, both.Right)),
         BinaryExpression { NodeType: ExpressionType.Coalesce, Conversion: null } both =>
             ["Coalesce", Cast(both.Left, both.Type), Cast(both.Right, both.Type)],
-        BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual, Right: ConstantExpression { Value: null } } test =>
-            CompareWithNull($"{test.NodeType}", test.Left),
         BinaryExpression both => Call(both.Method?.Name == "Concat" ? "Concat" : $"{both.NodeType}", value, both.Left, both.Right),
         UnaryExpression { NodeType: ExpressionType.Convert } cast => Cast(cast.Operand, cast.Type),
         UnaryExpression one when one.Type != typeof(bool?) => Call($"{one.NodeType}", value, one.Operand),
@@ -106,10 +126,32 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         MemberExpression { Expression: { } owner } access => Call(access.Member.Name, value, owner),
         MethodCallExpression { Method.Name: "GetValueOrDefault", Object: { } owner } call when IsNullable(owner) =>
             ["Coalesce", Of(owner), Of(call.Arguments.FirstOrDefault() ?? Expression.Default(call.Type))],
+        MethodCallExpression { Method.Name: "ToString", Object: { } owner } when IsNullable(owner) =>
+            ["Concat", Call("ToString", value, owner)],
+        MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time } when Names(time, "ToLocalTime") =>
+            throw Refuse(value, "it is already a local time"),
+        MethodCallExpression { Method.Name: "ToLocalTime", Object: { } time } when time.Type == typeof(DateTime) =>
+            ["ToLocalTime", Of(time), Constant(TimeZoneInfo.Local.Id, value)],
+        MethodCallExpression { Method.Name: "IsMatch" } call when call.Method.DeclaringType == typeof(Regex) => IsMatch(call),
         MethodCallExpression call when call.Method.DeclaringType?.Namespace == nameof(System) =>
             Call(call.Method.Name, value, call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments]),
         _ => throw Refuse(value, "a bucket cannot compute that"),
     };
+
+    private static bool IsList(Type type) => type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
+
+    private static bool IsNull(Expression value) => Unwrap(value) is ConstantExpression { Value: null };
+
+    private BsonArray IsMatch(MethodCallExpression call)
+    {
+        var (pattern, options) = call.Arguments.Skip(1).Prepend(call.Object).OfType<Expression>().Select(ValueOf).ToArray() switch
+        {
+            [Regex regex] => ($"{regex}", regex.Options),
+            [string text, .. var rest] => (text, rest.OfType<RegexOptions>().FirstOrDefault()),
+            _ => throw Refuse(call, "a bucket cannot compute that"),
+        };
+        return ["IsMatch", Of(call.Arguments[0]), pattern, (int)options];
+    }
 
     private BsonArray CompareWithNull(string name, Expression value) =>
         [name, new BsonArray { "load", nameof(Object), Translate(value).Program }, Constant(null, value)];
@@ -119,22 +161,35 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (Plain(value.Type) == Plain(type)) return Of(value);
         if (NameOf(type) != Plain(type).Name) throw Refuse(value, $"it does not convert to {type.Name}");
         Scalars.Convert(NameOf(type)!, SampleOf(value.Type, value));
-        return ["convert", NameOf(type), Of(value)];
+        return ["convert", Constant(NameOf(type), value), Of(value)];
     }
 
     /// <summary>A trial with samples shows whether the function exists for those types.</summary>
     private BsonArray Call(string name, Expression source, params Expression[] operands)
     {
-        if (name is "ToLower" or "ToUpper" && CultureInfo.CurrentCulture.TextInfo.ToLower('I') != 'i')
-            throw Refuse(source, $"this culture has its own rules; use {name}Invariant");
-        operands = Array.ConvertAll(operands, operand => operand.Type == typeof(StringComparison)
-            ? Expression.Constant(IgnoresCase(operand))
-            : IsConstant(operand) && Evaluate(operand) is { } value ? Expression.Constant(value) : Unboxed(operand));
-        bool takesEnum = source is not BinaryExpression { Method: null } && name != "HasFlag"
+        TextRules? rules = null;
+        if (source is MethodCallExpression call && call.Method.DeclaringType == typeof(string))
+        {
+            var isRule = operands.ToLookup(own => own.Type.Name is nameof(StringComparison) or nameof(CultureInfo) or nameof(Boolean));
+            (operands, rules) = ([.. isRule[false]], RulesOf(call, [.. isRule[true].Select(ValueOf)]));
+        }
+
+        operands = Array.ConvertAll(operands, own => IsConstant(own) && Evaluate(own) is { } any ? Expression.Constant(any) : Unboxed(own));
+        bool takesEnum = source is not BinaryExpression { Method: null } && name is not ("HasFlag" or "ToInt32" or "ToInt64")
             && operands.Any(operand => (Nullable.GetUnderlyingType(operand.Type) ?? operand.Type).IsEnum);
-        return !takesEnum && Functions.TryApply(name, [.. operands.Select(operand => SampleOf(operand.Type, operand))], false, out _)
-            ? [name, .. operands.Select(Of)]
-            : throw Refuse(source, "a bucket cannot compute that");
+        object[] samples = [.. operands.Select(operand => SampleOf(operand.Type, operand)).Append(rules).OfType<object>()];
+        if (takesEnum || !Functions.TryApply(name, samples, false, out _)) throw Refuse(source, "a bucket cannot compute that");
+        BsonArray program = Beside(source, () => [name, .. operands.Select(Of)]);
+        return rules is null ? program : program.Add(new BsonArray { "culture", rules.Culture.Name, (int)rules.Options });
+    }
+
+    /// <summary>Translates the operands of one operation, which decides how their dates count.</summary>
+    private BsonArray Beside(Expression operation, Func<BsonArray> translate)
+    {
+        (bool outer, _isByDigits) = (_isByDigits, Names(operation, "ToLocalTime", "Date"));
+        var program = translate();
+        _isByDigits = outer;
+        return program;
     }
 
     /// <summary>Null unless it is a property or a method of a list.</summary>
@@ -149,25 +204,30 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
                 (own.Name, method.Object is null ? [.. method.Arguments] : [method.Object, .. method.Arguments]),
             _ => (null, []),
         };
-        if (call is not ({ } name, [var first, .. var rest]) || NameOf((first = Unwrap(first)).Type) is not null) return null;
+        if (call is not ({ } name, [var first, .. var rest]) || !IsList((first = Unwrap(first)).Type)) return null;
+        if (name == "Contains" && rest is [_] or [_, ConstantExpression { Value: null }])
+            return new(Beside(value, () => [name, Loaded(Items(first), value), Of(rest[0])]));
         var items = Items(first, mayBeDictionary: rest is [] && name is "Count" or "Any");
         switch (name, rest)
         {
-            case ("Count" or "Any" or "Exists" or "First" or "Last", [] or [LambdaExpression]):
-                if (rest is [LambdaExpression test]) items = Where(items, test);
-                return new([name == "Exists" ? "Any" : name, items.Program], name is "First" or "Last" ? items.Place : null);
+            case ("Count" or "Any" or "Exists", [] or [LambdaExpression]): return new([name == "Exists" ? "Any" : name, Matches()]);
+            case ("FirstOrDefault" or "LastOrDefault", [] or [LambdaExpression]) when value.Type.IsValueType && !IsNullable(value):
+                return new(["Coalesce", Load(new([name, Matches()], items.Place), value), Of(Expression.Default(value.Type))]);
+            case ("First" or "Last" or "FirstOrDefault" or "LastOrDefault", [] or [LambdaExpression]):
+                return new([name, Matches()], items.Place);
             case ("All" or "TrueForAll", [LambdaExpression each]): return new(["All", Loaded(Select(items, each), value)]);
-            case ("Contains", [_] or [_, ConstantExpression { Value: null }]): return new([name, Loaded(items, value), Of(rest[0])]);
             case ("Min" or "Max" or "Sum" or "Average", [] or [LambdaExpression])
                 when NameOf(value.Type) is { } type and not nameof(String):
                 var numbers = Loaded(rest is [LambdaExpression part] ? Select(items, part) : items, value);
                 if (name is "Min" or "Max") return new([name, numbers]);
                 if (type == nameof(Single)) break;
-                BsonArray converted = ["Select", numbers, new BsonArray { "convert", type, new BsonArray { "var", _variables.Count } }];
-                return new([name, converted, Constant(Scalars.Convert(type, 0), value)]);
+                BsonArray cast = ["convert", Constant(type, value), new BsonArray { "var", _variables.Count }];
+                return new([name, new BsonArray { "Select", numbers, cast }, Constant(Scalars.Convert(type, 0), value)]);
         }
 
         throw Refuse(value, "a bucket cannot compute that");
+
+        BsonArray Matches() => (rest is [LambdaExpression test] ? Where(items, test) : items).Program;
     }
 
     /// <summary>A list, with the place of its elements.</summary>

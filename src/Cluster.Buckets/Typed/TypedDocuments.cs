@@ -25,6 +25,9 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
 
     public Contracts Contracts => _contracts.Value;
 
+    /// <summary>Whether any call has needed the mapping.</summary>
+    public bool IsUsed => _contracts.IsValueCreated;
+
     public ObjectIds Ids { get; } = new();
 
     public static bool IsMapped([NotNullWhen(true)] object? value) => value is not (null or BsonValue or string or byte[]);
@@ -35,7 +38,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if (Loaded.TryGetValue(value, out byte[]? bson)) StoredTypes.Restore(document, RawBson.Decode(bson));
     }
 
-    public BsonDocument ToDocument<T>(T value)
+    public BsonDocument ToDocument<T>(T value, bool addsMarker = true)
     {
         ArgumentNullException.ThrowIfNull(value);
         if (value is BsonValue bson) return JsonInput.AsDocument(bson, "a document");
@@ -47,7 +50,9 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         }
 
         if (value is ITypedUpdate) throw BucketException.Invalid("expected a whole document, not an update");
-        return Contracts.MapOf(value.GetType()).Write(value, typeof(T));
+        var map = Contracts.MapOf(value.GetType());
+        map.IsDocument = true;
+        return map.Write(value, typeof(T), addsMarker);
     }
 
     public byte[] Encode<T>(T value) => value as byte[] ?? RawBson.Encode(ToDocument(value));
@@ -61,6 +66,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if (value is null) return default!;
         if (ownId is not null) Ids.Origins.AddOrUpdate(value, new Origin(ownId, RawBson.Decode(RawBson.IdOf(bson))));
         var map = Contracts.MapOf(value.GetType());
+        map.IsDocument = true;
         if (map.HoldsJson) Loaded.AddOrUpdate(value, bson);
         if (map.IsModel && RawBson.IdOf(bson).Exists) Remember(value, map, bson);
         return (T)value;
@@ -69,12 +75,12 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
     public Replacement ReplacementOf<T>(BsonValue id, T value, bool upsert)
     {
         ArgumentNullException.ThrowIfNull(id);
-        var document = ToDocument(value);
-        if (!IsMapped(value)) return new(id, document, upsert);
+        if (!IsMapped(value)) return new(id, ToDocument(value), upsert);
         var map = Contracts.MapOf(value.GetType());
         var key = Ids.Origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
         var other = BucketQuery.ById(key).OtherId;
         var source = _sources.TryGetValue(value, out var known) && (known.Id.CompareTo(key) == 0 || known.Id == other) ? known : null;
+        var document = ToDocument(value, addsMarker: Mapping.IsStrict || source is not { IsMarked: false });
         if (IdOf(value, document) is { IsGenerated: true, Name: not RawBson.IdName } member)
         {
             var own = document.GetValue(member.Name, null);
@@ -85,9 +91,14 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         }
 
         source?.Unknown?.Restore(value, document);
-        if (source is { IsMarked: true } && map.Marker is { Own: { } kind } marker && !document.Contains(marker.Name))
-            document.InsertAt(0, new BsonElement(marker.Name, kind));
-        return new(id, document, upsert, key, source is not null && Mapping.IsStrict && map.IsClosed ? map.KnownNames : null);
+        if (upsert && IdMember.IsUnset(key) && IsNew(value)) return new(id, document, upsert, Replacement.New);
+        return new(id, document, upsert, key, Mapping.IsStrict ? UnknownFields.Describe(map, value, document, source is not null) : null);
+    }
+
+    /// <summary>After an upsert: the same instance may be saved again under its unset id.</summary>
+    public void Saved(object? value)
+    {
+        if (IsNew(value)) _sources.AddOrUpdate(value, new Source(Replacement.New, IsMarked: true, null));
     }
 
     /// <summary>The member that gives the document its _id.</summary>
@@ -98,36 +109,39 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
 
     public string FieldOf(LambdaExpression members) => string.Join(',', new Places(members, MapOf(members).Root).PathsOf(members.Body));
 
-    public BsonDocument UpdateOf<T>(BucketQuery? query, T update, bool upsert = false)
+    /// <summary>The update as a document, and its query with the checks of that write.</summary>
+    public (BucketQuery Query, BsonDocument Change) UpdateOf<T>(BucketQuery query, T update, bool upsert = false)
     {
-        var (typed, map) = (update as ITypedUpdate, query?.Class);
-        var change = typed?.Translate(Contracts) ?? ToDocument(update);
-        if ((map is null && !IsMapped(update)) || !Mapping.IsStrict || change.ElementCount == 0) return change;
+        ArgumentNullException.ThrowIfNull(query);
+        var (typed, map) = (update as ITypedUpdate, query.Class);
+        var change = typed?.Translate(Contracts) ?? ToDocument(update, addsMarker: false);
+        if ((map is null && !IsUsed) || change.ElementCount == 0) return (query, change);
         var own = IsMapped(update) && Contracts.MapOf(typed?.Model ?? update.GetType()) is { IsModel: true } model ? model : null;
-        if (typed is null && own is not null) change = TypedUpdate.OfObject(change, own);
+        if (typed is null && own is not null && Mapping.IsStrict) change = TypedUpdate.OfObject(change, own);
         if (own is not null && own.Type.IsAssignableTo(map?.Type ?? own.Type)) map = own;
-        if (typed is null && map is not null) change = TypedUpdate.Adapt(change, update!, map);
-        return upsert && map is { IsModel: true } ? change.Set(UpsertTemplate.Operator, UpsertTemplate.Of(map)) : change;
+        if (map is null) return (query.And([.. Contracts.Documents.SelectMany(known => TypedUpdate.CheckNames(change, known))]), change);
+        if (typed is null) change = TypedUpdate.Adapt(change, update!, map);
+        if (!upsert) return (query, change);
+        if (map.Marker is { } marker) query = query.And(marker.OnInsert());
+        if (IsNew(update)) query = query.And(WriteChecks.HasKey());
+        return (query, map.IsModel && Mapping.IsStrict ? change.Set(UpsertTemplate.Operator, UpsertTemplate.Of(map)) : change);
     }
 
     /// <summary>Narrows a query without a type to the subclass that is read.</summary>
-    public BucketQuery? OfClass<T>(BucketQuery? query)
-    {
-        if (MapOf<T>() is not { Marker: { } marker } map || !Mapping.IsStrict || query?.Class == map) return query;
-        query ??= new();
-        var filter = query is { OtherId: { } other, Filter.ElementCount: 1 }
-            ? MemberConditions.Join("$or", query.Filter, BucketQuery.ById(other).Filter)
-            : query.Filter;
-        return query with { Filter = MemberConditions.Join("$and", filter, marker.Filter(map)) };
-    }
+    public BucketQuery? OfClass<T>(BucketQuery? query) =>
+        MapOf<T>() is { Marker: { } kind } map && Mapping.IsStrict && query?.Class != map ? (query ?? new()).And(kind.Filter(map)) : query;
+
+    /// <summary>Whether it has no id, gets none under this mapping, and was neither loaded nor saved.</summary>
+    private bool IsNew([NotNullWhen(true)] object? value) => IsMapped(value) && value is not (ValueType or ITypedUpdate)
+        && Contracts.MapOf(value.GetType()) is { IsModel: true, Id: { IsGenerated: false, Name: not RawBson.IdName } id }
+        && id.IsLeftUnset(value) && !_sources.TryGetValue(value, out _);
 
     private void Remember(object value, ClassMap map, byte[] bson)
     {
-        bool isMarked = map.Marker?.Covers(bson) == true;
         bool mayHaveUnknown = Mapping.IsStrict ? map.Parts is not [] : !Mapping.FollowsModel && map.Parts.Length + map.FieldNames.Count > 0;
-        if (!Mapping.IsStrict && !isMarked && !mayHaveUnknown) return;
+        if (!Mapping.IsStrict && map.Marker is null && !mayHaveUnknown && !IsNew(value)) return;
         var unknown = mayHaveUnknown ? new UnknownFields(Contracts).Collect(value, RawBson.Decode(bson)) : null;
-        _sources.AddOrUpdate(value, new Source(RawBson.Decode(RawBson.IdOf(bson)), isMarked, unknown));
+        _sources.AddOrUpdate(value, new Source(RawBson.Decode(RawBson.IdOf(bson)), map.Marker?.Covers(bson) == true, unknown));
     }
 
     private ClassMap? MapOf<T>() =>

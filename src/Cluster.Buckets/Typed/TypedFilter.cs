@@ -18,6 +18,9 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
     /// <summary>An object also loads from a name in another case, or a value of another type. These refuse such a document.</summary>
     private BsonDocument Checks { get; init; } = [];
 
+    /// <summary>An odd number of negations is around the part that is being translated.</summary>
+    private bool IsNegated { get; set; }
+
     private bool IsStrict => root.Contracts.Mapping.IsStrict;
 
     public static BucketQuery Of(ClassMap map, LambdaExpression test)
@@ -26,9 +29,10 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         var translator = new TypedFilter(test, map.Root, writes);
         var filter = translator.Translate(test.Body);
         if (translator.Checks.ElementCount > 0) filter = Join("$and", filter, translator.Checks);
-        if (translator.IsStrict && map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
-        else if (translator._restsOnDefaults) filter = Join("$and", filter, IsOfType(map.Root));
-        return new(filter) { Class = map, WriteCheck = writes.Filter };
+        if (map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
+        if (translator._restsOnDefaults && !(translator.IsStrict && map.Marker is not null))
+            filter = Join("$and", filter, IsOfType(map.Root));
+        return new(writes.Filter is { } check ? Join("$and", filter, Riders.Of(Riders.OnWrite, check)) : filter) { Class = map };
     }
 
     private BsonDocument Translate(Expression test) => test switch
@@ -39,9 +43,17 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         _ => root.Class is null ? ToOperators(test) : TranslatePart(test),
     };
 
+    private BsonDocument Negated(Func<BsonDocument> translate)
+    {
+        IsNegated = !IsNegated;
+        var filter = Negate(translate());
+        IsNegated = !IsNegated;
+        return filter;
+    }
+
     private BsonDocument TranslateNot(Expression test)
     {
-        var filter = Negate(Translate(test));
+        var filter = Negated(() => Translate(test));
         return IsStrict && root.Class is not null && new Places(lambda, root).Find(test) is { } flag
             ? filter.Add(FilterParser.OnInsert, new BsonDocument(flag.Path, flag.Store([false])[0]))
             : filter;
@@ -49,7 +61,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private BsonDocument TranslatePart(Expression test)
     {
-        var part = new TypedFilter(lambda, root, writes);
+        var part = new TypedFilter(lambda, root, writes) { IsNegated = IsNegated };
         BsonDocument filter;
         try
         {
@@ -57,6 +69,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         }
         catch (BucketException e) when (e.Error == BucketError.InvalidInput)
         {
+            if (new RecordEquality(root.Contracts, lambda.Parameters[0]).Visit(test) is var plain && plain != test) return Translate(plain);
             _restsOnDefaults = true;
             writes.Visit(test);
             return new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
@@ -84,7 +97,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private StoredMember Locate(Expression place)
     {
-        var member = new Places(lambda, root).Locate(place);
+        var member = new Places(lambda, root with { IsNegated = IsNegated }).Locate(place);
         foreach (var step in member.Steps.Where(step => step.IgnoresCase)) Check(step, NameCheck.Operator, true);
         if (!IsStrict || member.Steps is not [var first, ..]) return member;
         _restsOnDefaults |= !first.Default().IsBsonNull;
@@ -131,7 +144,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private BsonDocument Compare(Expression place, ExpressionType relation, Expression other)
     {
-        if (relation == NotEqual) return Negate(Compare(place, Equal, other));
+        if (relation == NotEqual) return Negated(() => Compare(place, Equal, other));
         bool isBelow = relation is LessThan or LessThanOrEqual, isStrict = relation is LessThan or GreaterThan;
         if (IsConstant(place)) (place, other, isBelow) = (other, place, !isBelow);
         object? value = ValueOf(other);
@@ -175,12 +188,12 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
             case ("Any", [var list]): return Any(list, _ => []);
             case ("Any" or "Exists", [var list, LambdaExpression test]): return Any(list, element => Inner(test, element));
             case ("All" or "TrueForAll", [var list, LambdaExpression test]):
-                return Negate(Any(list, element => Negate(Inner(test, element))));
+                return Negated(() => Any(list, element => Negated(() => Inner(test, element))));
             default: throw Refuse(call, "that method has no filter");
         }
 
         BsonDocument Inner(LambdaExpression test, StoredMember element) =>
-            new TypedFilter(test, element, writes) { Checks = Checks }.Translate(test.Body);
+            new TypedFilter(test, element, writes) { Checks = Checks, IsNegated = IsNegated }.Translate(test.Body);
     }
 
     private BsonDocument Any(Expression place, Func<StoredMember, BsonDocument> test) =>

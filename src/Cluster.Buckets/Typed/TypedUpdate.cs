@@ -22,6 +22,7 @@ internal sealed class TypedUpdate(StoredMember root)
     public static BsonDocument Adapt(BsonDocument update, object source, ClassMap map)
     {
         var given = ClassMap.IsAnonymous(source.GetType()) ? map.Contracts.MapOf(source.GetType()).Root.Members : [];
+        string[] removed = [.. DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray()))];
         return Renamed(update.Select(step =>
         {
             if (step is { Name: ['$', ..], Value: BsonDocument fields }) return new(step.Name, Renamed(fields));
@@ -34,10 +35,22 @@ internal sealed class TypedUpdate(StoredMember root)
 
         // An update that names both spellings, or removes one, means them as they are.
         BsonDocument Renamed(IEnumerable<BsonElement> fields, BsonDocument? all = null) => new(fields.Select(field =>
-            !update.Contains("$unset") && StoredPath(map.Root, field.Name) is var path && !(all ?? fields).Any(other => other.Name == path)
+            StoredPath(map.Root, field.Name) is var path && !removed.Contains(path) && !removed.Contains(field.Name)
+            && !(all ?? fields).Any(other => other.Name == path)
                 ? new BsonElement(path, field.Value)
                 : field));
     }
+
+    /// <summary>For an update without a type: fails on a document to which it would add a member's field under another name.</summary>
+    public static IEnumerable<BsonDocument> CheckNames(BsonDocument update, ClassMap map) =>
+        from step in update
+        where step.Name is not ("$unset" or DocumentUpdate.Defaults or UpsertTemplate.Operator)
+        from path in step is { Name: ['$', ..], Value: BsonDocument fields } ? fields.Names : [step.Name]
+        where !(map.KnownNames.TryGetValue(path, out string? known) && known == path)
+        let stored = StoredPath(map.Root, path)
+        where stored != path && !DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray())).Contains(stored)
+        select MemberConditions.Join("$or", MemberConditions.On(path, new("$exists", true)), MemberConditions.Absent(stored),
+            TypeCheck.Refusal($"the update names {path}, but a {map.Type.Name} is stored with {stored}"));
 
     /// <summary>Sets the members of an object, as data. Only an upsert's new object takes its id.</summary>
     public static BsonDocument OfObject(BsonDocument document, ClassMap map)
@@ -76,6 +89,7 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var member = Target(place, readsOld: false);
         CheckComputable(member, place);
+        if (member.ValueType == typeof(DateTime) && Names(value, "ToLocalTime")) throw Refuse(value.Body, "dates are computed in UTC");
         var program = new TypedComputation(value, root).Of(value.Body);
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
@@ -107,8 +121,9 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
         var stale = _changed.SelectMany(member => member.Steps)
-            .SelectMany(step => step.Parent!.Members.Concat(OfSubclasses(step.Parent)))
-            .FirstOrDefault(member => member.IsComputed && !_changed.Exists(changed => changed.Path == member.Path));
+            .SelectMany(step => step.Parent!.Members.Concat(OfSubclasses(step.Parent))
+                .Where(own => own.IsComputed && own.MayDependOn(step)))
+            .FirstOrDefault(member => !_changed.Exists(changed => changed.Path == member.Path));
         return stale is null ? _update : throw BucketException.Invalid(
             $"{stale.Path} is computed and stored, so the update would leave it stale; set it too, mark it [JsonIgnore], or use Replace");
 

@@ -13,7 +13,7 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
     /// <summary>By instance, and for a struct by its path from the instance around it.</summary>
     private readonly Dictionary<object, Dictionary<string, BsonDocument>> _sources = new(ReferenceEqualityComparer.Instance);
 
-    private delegate void Visitor(object owner, string path, ClassMap map, BsonDocument document);
+    private delegate void Visitor(Spot spot, ClassMap map, BsonDocument document);
 
     /// <summary>Adds stored fields, and then has the stored order.</summary>
     public static void Add(BsonDocument target, BsonDocument stored, Func<string, bool> isKept)
@@ -27,19 +27,28 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
         target.AddRange(merged);
     }
 
+    /// <summary>Describes for <see cref="KeptFields"/> the objects that no loaded instance accounts for. Null if there are none.</summary>
+    public static BsonDocument? Describe(ClassMap root, object saved, BsonDocument written, bool isLoaded)
+    {
+        if (!isLoaded && !root.IsCopied) return null;
+        var places = new BsonDocument();
+        new UnknownFields(root.Contracts, isConversion: true).Walk(saved, written, new(saved), (spot, map, document) =>
+        {
+            if (map.IsClosed && (!isLoaded || map.IsCopied || spot.IsInSet || spot.Place == KeptFields.Root))
+                KeptFields.Describe(places, spot.Place, map, document);
+        });
+        return places;
+    }
+
     public UnknownFields Collect(object loaded, BsonDocument stored)
     {
-        Walk(loaded, stored, loaded, "", (owner, path, map, document) =>
+        Walk(loaded, stored, new(loaded), (spot, map, document) =>
         {
+            var (owner, path, _, _) = spot;
             // The write itself keeps the fields at the top, and nothing shows whether a struct is still the loaded one.
             if (contracts.Mapping.IsStrict && !isConversion && (owner == loaded || path != "")) return;
             if (document.Names.FirstOrDefault(name => IsKept(map, name)) is not { } unknown) return;
-            if (contracts.Mapping.IsInDoubt)
-            {
-                throw BucketException.Invalid($"the file is from release 0.2.0, but has {map.Type.Name}'s public field {unknown}. "
-                    + "Set BucketOptions.Mapping to Version2 to load and store public fields, or to Version1 to leave them out");
-            }
-
+            if (contracts.Mapping.IsUnsettled) throw Mapping.Doubt(map.Type, unknown);
             (_sources.GetValueOrDefault(owner) ?? (_sources[owner] = []))[path] = document;
         });
         return this;
@@ -48,34 +57,36 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
     public void Restore(object saved, BsonDocument written)
     {
         if (_sources.Count == 0) return;
-        Walk(saved, written, saved, "", (owner, path, map, document) =>
+        Walk(saved, written, new(saved), (spot, map, document) =>
         {
-            if (_sources.GetValueOrDefault(owner)?.GetValueOrDefault(path) is { } source) Add(document, source, name => IsKept(map, name));
+            if (_sources.GetValueOrDefault(spot.Owner)?.GetValueOrDefault(spot.Path) is { } source)
+                Add(document, source, name => IsKept(map, name));
         });
     }
 
     private bool IsKept(ClassMap map, string name) =>
         map.IsClosed && !map.KnownNames.Contains(name) && (contracts.Mapping.IsStrict || map.FieldNames.Contains(name));
 
-    private void Walk(object? value, BsonValue? stored, object owner, string path, Visitor visit)
+    private void Walk(object? value, BsonValue? stored, Spot spot, Visitor visit)
     {
         switch (value, stored)
         {
             case (IDictionary entries, BsonDocument fields):
                 foreach (DictionaryEntry entry in entries)
-                    Walk(entry.Value, fields.GetValue($"{entry.Key}", null), owner, $"{path}.{entry.Key}", visit);
+                    Walk(entry.Value, fields.GetValue($"{entry.Key}", null), spot.Enter($"{entry.Key}"), visit);
                 break;
             case (IEnumerable items, BsonArray array) when isConversion || (items as IList)?.Count == array.Count:
+                spot.IsInSet |= items is not IList;
                 foreach (var (i, item) in items.Cast<object?>().Take(array.Count).Index())
-                    if (array[i] is BsonDocument or BsonArray) Walk(item, array[i], owner, $"{path}.{i}", visit);
+                    if (array[i] is BsonDocument or BsonArray) Walk(item, array[i], spot with { Path = $"{spot.Path}.{i}" }, visit);
                 break;
             case (not null, BsonDocument document)
                 when !document.Contains("$ref") && contracts.MapOf(value.GetType()) is { IsModel: true } map:
-                if (!map.Type.IsValueType) (owner, path) = (value, "");
+                if (!map.Type.IsValueType) (spot.Owner, spot.Path) = (value, "");
                 foreach (var member in map.Parts)
                     if (FieldOf(document, member) is { } part)
-                        Walk(member.Property!.Get!(value), part, owner, $"{path}.{member.Name}", visit);
-                visit(owner, path, map, document);
+                        Walk(member.Property!.Get!(value), part, spot.Enter(member.Name), visit);
+                visit(spot, map, document);
                 break;
         }
     }
@@ -83,4 +94,11 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
     private static BsonValue? FieldOf(BsonDocument document, StoredMember member) =>
         document.GetValue(member.Name, null) ?? document.GetValue(member.OtherName ?? member.Name, null)
         ?? document.LastOrDefault(field => member.IgnoresCase && field.Name.Equals(member.Name, StringComparison.OrdinalIgnoreCase)).Value;
+
+    /// <param name="Path">From the instance around it.</param>
+    /// <param name="Place">From the document, without positions.</param>
+    private record struct Spot(object Owner, string Path = "", string Place = KeptFields.Root, bool IsInSet = false)
+    {
+        public readonly Spot Enter(string name) => this with { Path = $"{Path}.{name}", Place = $"{Place}.{name}" };
+    }
 }

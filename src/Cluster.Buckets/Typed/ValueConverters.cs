@@ -31,8 +31,7 @@ internal static class ValueConverters
     /// <summary>In addition to those for reading.</summary>
     public static IEnumerable<JsonConverter> ForWriting(bool native, JsonNumberHandling numbers)
     {
-        yield return new Wrapper<DateTime>(time =>
-            Date(new DateTimeOffset(native || time.Kind == DateTimeKind.Local ? BsonUtils.ToUniversalTime(time) : time, TimeSpan.Zero)));
+        yield return new Wrapper<DateTime>(time => Date(new DateTimeOffset(InstantOf(time, native), TimeSpan.Zero)));
         yield return new Wrapper<DateTimeOffset>(Date);
         yield return new Wrapper<decimal>(Decimal);
         if (!numbers.HasFlag(JsonNumberHandling.WriteAsString))
@@ -45,6 +44,9 @@ internal static class ValueConverters
         yield return new Wrapper<byte[]>(bytes => JsonText.OfValue(bytes, JsonForm.Exact));
         yield return new Wrapper<Guid>(uuid => $"{{\"$uuid\":\"{uuid}\"}}");
     }
+
+    public static DateTime InstantOf(DateTime time, bool native) =>
+        native || time.Kind == DateTimeKind.Local ? BsonUtils.ToUniversalTime(time) : time;
 
     private static string Date(DateTimeOffset time) => Invariant($"{{\"$date\":{time.ToUnixTimeMilliseconds()}}}");
 

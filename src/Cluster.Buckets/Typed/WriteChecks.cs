@@ -11,6 +11,10 @@ internal sealed class WriteChecks(LambdaExpression lambda, ClassMap map) : Expre
 
     public BsonDocument? Filter => _checks.Count == 0 ? null : Join("$and", [.. _checks.Values]);
 
+    /// <summary>Fails on the document that an upsert has stored under an unset id.</summary>
+    public static BsonDocument HasKey() =>
+        Join("$or", On(RawBson.IdName, new("$nin", new BsonArray(IdMember.Unset))), TypeCheck.Refusal(IdMember.Overwrite));
+
     /// <summary>All objects without an id have the same one.</summary>
     public void AddUnsetId(StoredMember id) => Add(
         id, Negate(Join("$and", id.Has("$in", new BsonArray(IdMember.Unset)), On(RawBson.IdName, new("$gte", ObjectId.Empty)))),

@@ -8,12 +8,12 @@ namespace Cluster.Buckets;
 /// The outcomes of recent requests, in the tree of changes before its first change (docs/formats/bucket.md).
 /// Invariant: a request that has run has its receipt, or the time in its id is not after the horizon. No clock can break that.
 /// </summary>
-internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset now)
+internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset now, long inheritedHorizon = 0)
 {
     public const int BytesMax = 16 << 20;
+    public const long AheadMillisMax = 2_000;
 
     private const long RetainedMillis = 600_000;
-    private const long AheadMillisMax = 2_000;
     private const int ExpiredPerWrite = 8;
 
     /// <summary>The key of the summary, and the prefix of the receipts' keys.</summary>
@@ -62,6 +62,19 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
         Write(summary with { Bytes = summary.Bytes + key.Length + value.Length });
     }
 
+    public void StoreHorizon() => Write(ReadSummary());
+
+    /// <summary>The latest time of a request that has run; 0 if none has.</summary>
+    public static long LatestOf(Bucket bucket)
+    {
+        using var open = bucket.BeginTransaction();
+        int root = open.Writer.Catalog.Counters.ChangeRoot;
+        var summary = new Receipts(open.Pages, root, open.Writer.Now).ReadSummary();
+        using var last = new TreeCursor(open.Pages, root);
+        var firstChange = new NumberKey(1);
+        return Math.Max(summary.Horizon, summary.Bytes > 0 && last.SeekBefore(firstChange) ? TimeOf(last.Key[Prefix.Length..]) : 0);
+    }
+
     /// <summary>Returns the bytes that it has freed.</summary>
     public static long RemoveExpired(BucketTransaction open)
     {
@@ -93,6 +106,7 @@ internal sealed class Receipts(PageTransaction pages, int root, DateTimeOffset n
     private Summary ReadSummary()
     {
         var stored = Read(Prefix) is var (_, value) ? MemoryMarshal.Read<Summary>(value) : default;
+        stored = stored with { Horizon = Math.Max(stored.Horizon, inheritedHorizon) };
         return stored with { Clock = Math.Max(Math.Max(stored.Clock, stored.Horizon + 1), now.ToUnixTimeMilliseconds()) };
     }
 

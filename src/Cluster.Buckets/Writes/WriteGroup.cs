@@ -20,7 +20,7 @@ internal sealed class WriteGroup : IDisposable
 
     private PageTransaction Pages => _whole.Pages;
 
-    private Receipts Receipts => new(Pages, _catalog.Counters.ChangeRoot, _whole.Writer.Now);
+    private Receipts Receipts => new(Pages, _catalog.Counters.ChangeRoot, _whole.Writer.Now, _bucket.InheritedHorizon);
 
     /// <summary>Whether the failure is the file's, and not that of one write.</summary>
     public static bool IsDamage(Exception e) => e is BucketException { Error: BucketError.Corrupt or BucketError.Failed }
@@ -47,7 +47,9 @@ internal sealed class WriteGroup : IDisposable
 
     public void Commit()
     {
-        if (Pages.HasChanges) _bucket.Commit(Pages, _catalog);
+        if (!Pages.HasChanges) return;
+        if (_bucket is { Sequence: 0, InheritedHorizon: > 0 }) Receipts.StoreHorizon();
+        _bucket.Commit(Pages, _catalog);
     }
 
     public void Dispose() => _whole.Dispose();

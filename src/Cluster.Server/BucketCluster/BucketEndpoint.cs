@@ -25,6 +25,8 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
     private ClusterBuckets Buckets =>
         resp.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
 
+    private bool KeepsState => resp.Topology.Level >= FeatureLevels.ClusterState;
+
     private CancellationToken Aborted => context.RequestAborted;
 
     /// <summary>
@@ -153,7 +155,8 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
-            if (isDrop) await bucket.DeleteAsync().ConfigureAwait(false);
+            if (isDrop)
+                await bucket.DeleteAsync(KeepsState ? time => Buckets.RegisterAsync(name, horizon: time) : null).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
             else reply = await bucket.WriteAsync(head, write).ConfigureAwait(false);
             Buckets.Peers.WakeReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
@@ -164,17 +167,28 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
     /// <summary>Parses a write, and puts its bucket on the lists that must have it first.</summary>
     private async Task<BucketWrite> AdmitAsync(BucketRequest request, ReadOnlyMemory<byte> body, PageLogHead head)
     {
-        var (write, mayCreate, setsExpiry) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
+        var (write, mayCreate, steps) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
-        if (write.Request is not null && resp.Topology.Level < FeatureLevels.PeerRequests)
-        {
-            throw new BucketException(BucketError.Unavailable, $"a write with a {RequestStamp.Parameter} needs feature level "
-                + $"{FeatureLevels.PeerRequests}; upgrade all nodes and run `cluster level raise`");
-        }
-
+        if (steps.Contains(ClusterMapping.ConvertStep)) Require(FeatureLevels.ClusterState, "a conversion");
+        if (write.Request is not null) Require(FeatureLevels.PeerRequests, $"a write with a {RequestStamp.Parameter}");
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
-        if (setsExpiry) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);
-        return write;
+        if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);
+        return request.Mapping is not { } client ? write : write with
+        {
+            Run = open =>
+            {
+                byte mark = ClusterMapping.Check(open.Writer.Mapping, client);
+                if (KeepsState) open.Writer.Mapping = mark;
+                return write.Run(open);
+            },
+        };
+    }
+
+    private void Require(int level, string what)
+    {
+        if (resp.Topology.Level >= level) return;
+        throw new BucketException(
+            BucketError.Unavailable, $"{what} needs feature level {level}; upgrade all nodes and run `cluster level raise`");
     }
 
     private async Task ReadAsync(BucketRequest request, BucketCommand command)

@@ -42,6 +42,7 @@ internal sealed class BucketPeers : IDisposable
         request.Content = new ReadOnlyMemoryContent(body);
         request.Headers.Add(UserHeader, UserOf(context));
         if (BucketRequest.NeedsDocument(context)) request.Headers.Add("If-Match", "*");
+        if (context.Request.Headers[ClusterMapping.Header] is [var mapping]) request.Headers.Add(ClusterMapping.Header, mapping);
         using var deposed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         try
         {

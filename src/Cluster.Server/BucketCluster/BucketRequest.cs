@@ -46,6 +46,11 @@ internal sealed class BucketRequest
 
     public string Command { get; }
 
+    /// <summary>That of a client which maps objects.</summary>
+    public Mapping? Mapping => _context.Request.Headers[ClusterMapping.Header] is not [var text] ? null
+        : byte.TryParse(text, out byte mark) && Mapping.Read(mark) is var named && Enum.IsDefined(named.Version) ? named
+        : throw new BadHttpRequestException($"unknown {ClusterMapping.Header} {text}");
+
     public bool IsOneDocument => _id.Length > 0;
 
     public bool IsList => Command is "find" or "changes" && !IsOneDocument;
@@ -64,9 +69,17 @@ internal sealed class BucketRequest
     public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
 
     /// <summary>For a read or a vacuum.</summary>
-    public BucketCommand Parse(ReadOnlyMemory<byte> body) => BucketCommands.Parse(Command, ReadArguments(body));
+    public BucketCommand Parse(ReadOnlyMemory<byte> body)
+    {
+        var command = BucketCommands.Parse(Command, ReadArguments(body));
+        return Mapping is not { } client || Command is "status" or "changes" ? command : (bucket, cancellation) =>
+        {
+            ClusterMapping.Check(bucket.ReadCatalog().Mapping, client);
+            return command(bucket, cancellation);
+        };
+    }
 
-    public (BucketWrite Write, bool MayCreate, bool SetsExpiry) ParseWrite(ReadOnlyMemory<byte> body)
+    public (BucketWrite Write, bool MayCreate, IEnumerable<string> Steps) ParseWrite(ReadOnlyMemory<byte> body)
     {
         var arguments = ReadArguments(body);
         var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
@@ -75,7 +88,7 @@ internal sealed class BucketRequest
         var write = new BucketWrite(NeedsDocument(_context) ? open => run(WithDocument(open)) : run, stamp, _context.RequestAborted);
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
         // A receipt needs a bucket.
-        return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names.Contains("set-expiry"));
+        return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
     }
 
     private BucketTransaction WithDocument(BucketTransaction open) => open.Find<byte[]>(BucketQuery.ById(IdOf(_id)).Filter) is []

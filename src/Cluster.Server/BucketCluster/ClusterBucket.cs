@@ -1,6 +1,8 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.PageLogs;
+using Cluster.Storage;
+using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.BucketCluster;
 
@@ -92,9 +94,11 @@ internal sealed class ClusterBucket : IAsyncDisposable
     }
 
     /// <summary>Takes a new lease, because each deletion needs a generation of its own.</summary>
-    public Task DeleteAsync() => _turn.RunAsync(() => Change(() =>
+    /// <param name="keepHorizon">Stores the latest time of its receipts. The lease admits no write between that and the deletion.</param>
+    public Task DeleteAsync(Func<long, Task>? keepHorizon = null) => _turn.RunAsync(() => Change(() =>
     {
         Acquire();
+        if (keepHorizon is not null && BucketLog.Exists(_lease!.Head) && LatestRequest() is > 0 and var time) keepHorizon(time).Await();
         _hasAppended = true;
         _lease!.Delete();
         EndLease();
@@ -138,9 +142,24 @@ internal sealed class ClusterBucket : IAsyncDisposable
         var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
         _turn.ReportProgress();
         if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
+        if (_lease.Head is { Position: 0, ClearedIn: > 0 }) bucket.InheritedHorizon = _context.ReadHorizonAsync().Await();
         write(bucket);
         _lease.CompactIfDue(bucket);
     });
+
+    private long LatestRequest()
+    {
+        try
+        {
+            return Receipts.LatestOf(_copy.At(_lease!.Head, local: false) ?? _copy.CatchUp(local: false));
+        }
+        catch (Exception e) when (e is BucketException or IOException or StorageException)
+        {
+            // A bucket that is damaged, or too large for this disk, must still be deletable.
+            _context.Logger.LogWarning("The receipts cannot be read, so all earlier requests count as stale: {Problem}", e.Message);
+            return _context.Time.GetUtcNow().ToUnixTimeMilliseconds() + Receipts.AheadMillisMax;
+        }
+    }
 
     private void Change(Action change)
     {

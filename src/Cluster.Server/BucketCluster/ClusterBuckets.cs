@@ -19,6 +19,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 {
     /// <summary>A bucket with every name that was ever used. A name is added before its first transaction.</summary>
     private const string Names = ".names";
+    private const string Horizon = "horizon";
     private const int HeadsPerRound = 64;
     private const int OpenMin = 8;
     private static int OpenMax => MemoryBudget.Scale(256);
@@ -116,7 +117,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     }
 
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
-    public async Task RegisterAsync(string name, string list = Names)
+    public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
     {
         if (_resp.Topology.Level < FeatureLevels.SystemKeys)
             throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
@@ -126,7 +127,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             try
             {
                 var head = await ReadHeadAsync(list).ConfigureAwait(false);
-                var write = new BucketWrite(names => new("existed", names.Replace(name, new BsonDocument(), upsert: true)));
+                var update = new BsonDocument("$max", new BsonDocument { { Horizon, horizon, horizon > 0 } });
+                var write = new BucketWrite(names => new("matched", names.Upsert(BucketQuery.ById(name).Filter, update).Matched));
                 await UseAsync(list, bucket => bucket.WriteAsync(head, write)).ConfigureAwait(false);
                 return;
             }
@@ -157,6 +159,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
         AllowsNewFormats = () => _resp.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
+        ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
+            Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
     });
 
     private async Task FollowAsync()

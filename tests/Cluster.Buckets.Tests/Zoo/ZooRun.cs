@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using MongoDB.Bson;
 using Xunit;
 
@@ -7,7 +9,7 @@ namespace Cluster.Buckets.Tests.Zoo;
 internal static class ZooRun
 {
     /// <summary>The steps in which every filter has had its turn.</summary>
-    public const int Round = 80;
+    public const int Round = 96;
 
     public static async Task RunAsync(IBucket bucket, int seed, int steps, bool hasIndexes)
     {
@@ -49,6 +51,15 @@ internal static class ZooRun
             o => o.Lines.Any() && o.Lines.Last().Amount < o.Lines.Max(line => line.Amount),
             o => o.Lines.Any() && o.Lines.Average(line => line.Amount) > 1, o => o.Home.City == "Oslo", o => o.Home.Floor < n,
             o => o.Home.Floor == o.Count, o => o.Stock.ContainsKey("a") && o.Stock["a"] == n, o => o.Stock.Count == n,
+            o => Regex.IsMatch(o.Name, @"^\w[d(]"), o => new Regex("^A", RegexOptions.IgnoreCase).IsMatch(o.Note),
+            o => o.Name.Equals(word, StringComparison.InvariantCultureIgnoreCase), o => o.Name.CompareTo(word) > 0,
+            o => string.Compare(o.Mail, word, StringComparison.OrdinalIgnoreCase) < 0, o => string.Compare(o.Name, o.Note, true) == 0,
+            o => o.Name.Contains("DA", StringComparison.CurrentCultureIgnoreCase), o => o.Name.ToLower(CultureInfo.CurrentCulture) == word,
+            o => o.Tags.FirstOrDefault() == word, o => o.Lines.FirstOrDefault(line => line.Amount > n) != null,
+            o => o.Lines.Select(line => line.Amount).LastOrDefault() == n, o => Convert.ToInt32(o.Price) == n,
+            o => Math.Pow(o.Count, 2) > n, o => o.At.ToUniversalTime().Day == 31, o => o.At.ToLocalTime().Hour > 6 * n,
+            o => o.Lines.Contains(new Line(word, n)), o => o.Lines.Any(line => line != new Line(word, n)),
+            o => o.Lines.FirstOrDefault() == o.Lines.LastOrDefault(),
         ],
         Updates = (n, word) =>
         [

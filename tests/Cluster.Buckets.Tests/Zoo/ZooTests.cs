@@ -42,14 +42,17 @@ public class ZooTests : BucketTest
     [InlineData("0.2.0")]
     [InlineData("0.3.0")]
     [InlineData("0.3.0-native")]
-    public void The_mapping_of_a_release_writes_its_documents(string release)
+    public void The_mapping_of_a_release_writes_its_documents_and_the_markers_that_it_forgot(string release)
     {
         var golden = Golden(release);
         var fresh = Open("fresh", Manual with { Mapping = golden.Mapping, NativeValues = release.EndsWith("native") });
         Models.Write(fresh);
         Assert.Equal(Texts(golden), Texts(fresh));
+        var pets = fresh.Find().Zip(Models.Golden()).Where(pair => pair.Second.Value is Pet);
+        Assert.All(pets, pair => Assert.Equal(pair.Second.Value, fresh.Get<Pet>(pair.First["_id"])));
 
-        static IEnumerable<string> Texts(Bucket bucket) => bucket.Find<string>().Select(text => Regex.Replace(text, "[0-9a-f]{24}", ""));
+        static IEnumerable<string> Texts(Bucket bucket) =>
+            bucket.Find<string>().Select(text => Regex.Replace(text, """[0-9a-f]{24}|"\$type":"\w+",(?=.*"id":10)""", ""));
     }
 
     [Fact]

@@ -47,6 +47,51 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         Assert.Equal(Once, await bucket.GetAsync<string>(1));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_is_not_repeated_after_its_bucket_was_deleted(bool isRecreated)
+    {
+        using var lossy = new LosingHandler(replies: 1, async () =>
+        {
+            Assert.Equal(HttpStatusCode.OK, await SendAsync(HttpMethod.Delete, ""));
+            if (isRecreated) Assert.Equal(HttpStatusCode.OK, await SendAsync(HttpMethod.Post, "/index", """{"fields": "n"}"""));
+        });
+        await using var bucket = Open(new() { User = "app", Password = "pä:ss", Handler = lossy, RetryFor = Poll.Patience });
+        Assert.Equal(BucketError.UnknownOutcome, (await Assert.ThrowsAsync<BucketException>(() => bucket.InsertAsync("{}"))).Error);
+        await bucket.InsertAsync("{}");
+        Assert.Equal((1, HttpStatusCode.OK), (await bucket.CountAsync(), await SendAsync(HttpMethod.Get, "/verify")));
+    }
+
+    [Fact]
+    public async Task A_bucket_refuses_objects_of_another_mapping_until_it_is_converted()
+    {
+        await using IBucket older = Open(), newest = OpenNewest(), converter = Open(), untyped = Open();
+        await older.InsertManyAsync<Pet>([new Dog(), new Cat { Id = 5 }]);
+        Assert.Contains("Version2", (await Assert.ThrowsAsync<BucketException>(() => newest.InsertAsync(new Pet { Id = 9 }))).Message);
+        var twin = await untyped.InsertAsync("""{"id": 5}""");
+        Assert.Equal(BucketError.DuplicateKey, (await Assert.ThrowsAsync<BucketException>(() => converter.ConvertAsync<Pet>())).Error);
+        await older.DeleteAsync(BucketQuery.ById(twin));
+        await converter.ConvertAsync<Pet>();
+        Assert.Equal(new Dog { Id = 6 }, await newest.GetAsync<Pet>(6));
+        Assert.Equal(7, await converter.InsertAsync(new Pet()));
+        Assert.Contains("Version3", (await Assert.ThrowsAsync<BucketException>(() => older.GetAsync<Pet>(5))).Message);
+        Assert.Equal(3, await untyped.CountAsync());
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_conversion_that_a_write_interrupts_loses_nothing_and_can_be_repeated()
+    {
+        await using IBucket older = Open(), untyped = Open();
+        using var writing = new WritingHandler(() => untyped.UpdateAsync("{}", """{"age": 7}"""));
+        await using var converter = Open(new() { User = "app", Password = "pä:ss", Handler = writing, RetryFor = Poll.Patience });
+        await older.InsertManyAsync(Enumerable.Range(0, 3).Select(_ => new Pet { Name = new('x', 1 << 20) }));
+        Assert.Equal(BucketError.UnexpectedCount, (await Assert.ThrowsAsync<BucketException>(() => converter.ConvertAsync<Pet>())).Error);
+        Assert.Contains("partly", (await Assert.ThrowsAsync<BucketException>(() => older.GetAsync<Pet>(1))).Message);
+        await converter.ConvertAsync<Pet>();
+        Assert.Equal([(1L, 7), (2, 7), (3, 7)], await converter.FindAsync<Pet>().Select(pet => (pet.Id, pet.Age)).Order().ToListAsync());
+    }
+
     [Fact]
     public async Task Saving_an_object_keeps_the_unknown_fields_as_they_are_at_that_moment()
     {
@@ -183,13 +228,25 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddHours(hours);
     }
 
-    private sealed class LosingHandler(int replies) : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
+    private sealed class WritingHandler(Func<Task> afterTransaction) : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var reply = await base.SendAsync(request, cancellationToken);
+            if (request.RequestUri!.Segments[^1] == "transaction") await afterTransaction();
+            return reply;
+        }
+    }
+
+    private sealed class LosingHandler(int replies, Func<Task>? meanwhile = null)
+        : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var reply = await base.SendAsync(request, cancellationToken);
             if (replies-- <= 0) return reply;
             reply.Dispose();
+            if (meanwhile is not null) await meanwhile();
             throw new HttpRequestException("lost");
         }
     }

@@ -1,0 +1,34 @@
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>Parts of a filter that a node of release 0.3.0 takes for true, so that it still serves the programs of that release.</summary>
+internal static class Riders
+{
+    /// <summary>A further condition.</summary>
+    public const string Also = "also";
+
+    /// <summary>A further condition for writes, after all others.</summary>
+    public const string OnWrite = "onWrite";
+
+    /// <summary>The type marker of the document that an upsert inserts.</summary>
+    public const string Marker = "marker";
+
+    public static BsonDocument Of(string kind, BsonDocument content) =>
+        new("$or", new BsonArray { new BsonDocument(), new BsonDocument(FilterParser.OnInsert, new BsonDocument(kind, content)) });
+
+    /// <summary>The contents by their kind, if that part of a filter is a rider.</summary>
+    public static BsonDocument? Read(BsonElement part) =>
+        part is { Name: "$or", Value: BsonArray and [BsonDocument { ElementCount: 0 }, BsonDocument second] }
+            ? second.GetValue(FilterParser.OnInsert, null) as BsonDocument
+            : null;
+
+    public static IEnumerable<BsonDocument> In(BsonDocument filter, string kind, int depth = 1)
+    {
+        RawBson.CheckDepth(depth);
+        return filter.SelectMany(part => Read(part)?.GetValue(kind, null) is BsonDocument content ? [content]
+            : part is { Name: "$and" or "$or", Value: BsonArray branches }
+                ? branches.OfType<BsonDocument>().SelectMany(branch => In(branch, kind, depth + 1))
+                : []);
+    }
+}

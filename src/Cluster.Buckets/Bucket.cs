@@ -155,9 +155,15 @@ public sealed partial class Bucket : IDisposable
     {
         var mapping = Buckets.Mapping.Of(ReadCatalog(), _options);
         return Enum.IsDefined(mapping.Version)
-            ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = Find() }
+            ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = PastAndPresent() }
             : throw BucketException.Corrupt($"{Path} has the mapping {mapping.Version}, which this build lacks");
     });
+
+    private IEnumerable<BsonDocument> PastAndPresent()
+    {
+        var past = ReadChanges(limit: int.MaxValue).Select(change => change.Document).OfType<BsonDocument>();
+        foreach (var document in past.Concat(Find())) yield return document;
+    }
 
     internal Catalog ReadCatalog()
     {

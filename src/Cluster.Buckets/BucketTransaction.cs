@@ -168,9 +168,12 @@ public sealed class BucketTransaction : IDisposable
     private static CompiledQuery First(BucketQuery query) =>
         Required(query is { Limit: null or > 1 } ? query with { Limit = 1 } : query);
 
-    private static BucketQuery ForUpsert(BucketQuery query) => query is { Offset: > 0 } or { Limit: 0 }
+    private BucketQuery ForUpsert(BucketQuery query) => query is { Offset: > 0 } or { Limit: 0 }
         ? throw BucketException.Invalid("an upsert with an offset or a limit of 0 would insert a document that exists")
-        : query;
+        : query.And([.. Riders.In(query.Filter, Riders.OnNew).Where(_ => !IsNumberedFromZero())]);
+
+    /// <summary>Nothing generates numbers before Version3, so two such documents show that the application chooses them.</summary>
+    private bool IsNumberedFromZero() => Get(0) is { } first && Get(1) is { } second && first.Names.SequenceEqual(second.Names);
 
     private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
@@ -193,7 +196,8 @@ public sealed class BucketTransaction : IDisposable
             bool isNew = loadedId == Replacement.New;
             var stored = Get(isNew ? id : loadedId) ?? new BsonDocument(RawBson.IdName, id);
             StoredTypes.Restore(replacement, stored);
-            if (isNew && stored.Any(field => field.Name != RawBson.IdName && field.Value != replacement.GetValue(field.Name, null)))
+            if (isNew && stored.Any(field => field.Name != RawBson.IdName && field.Value != replacement.GetValue(field.Name, null))
+                && !(id.IsNumeric && IsNumberedFromZero()))
                 throw BucketException.Invalid(IdMember.Overwrite);
             if (members is not null) new KeptFields(members).Add(replacement = replacement.DeepClone().AsBsonDocument, stored);
             id = stored[RawBson.IdName];

@@ -88,6 +88,7 @@ public class EarlierMappingTests : BucketTest
     {
         using (var old = OpenGolden("zoo-0.2.0"))
         {
+            old.Delete("{}");
             Assert.False(old.Get(old.Insert(new Login { Typed = "secret" }))!.Contains("typed"));
             Assert.Contains("Set BucketOptions.Mapping", Fails(BucketError.InvalidInput, () => old.Insert(new Purse())).Message);
         }
@@ -111,6 +112,8 @@ public class EarlierMappingTests : BucketTest
         loaded.Age++;
         Assert.True(bucket.Replace(0, loaded, upsert: true));
         Assert.Equal([first], bucket.Find<Pet>());
+        foreach (int key in new[] { 1, 0 }) bucket.Replace(key, new Pet { Id = key, Name = "numbered" }, upsert: true);
+        Assert.Equal(1, bucket.Upsert(BucketQuery.ById(0), second).Matched);
     }
 
     [Fact]
@@ -119,7 +122,7 @@ public class EarlierMappingTests : BucketTest
         var bucket = Open();
         bucket.Insert(new Dog { Id = 1 });
         bucket.Replace(2, new Cat { Id = 2 }, upsert: true);
-        bucket.Upsert(BucketQuery.ById(3), new Puppy { Id = 3 });
+        bucket.Upsert<object>(BucketQuery.ById(3), new Puppy { Id = 3 });
         bucket.Replace(3, bucket.Get<Dog>(3));
         Assert.Equal([new Dog { Id = 1 }, new Cat { Id = 2 }, new Puppy { Id = 3 }], bucket.Find<Pet>());
         Assert.Equal(2, bucket.Delete(bucket.Where<Dog>(dog => dog.Age == 0)));

@@ -152,14 +152,36 @@ public partial class TypedModelTests : BucketTest
         var bucket = BucketClient.For(Open(options: Newest));
         var shelf = (await bucket.GetAsync<Shelf>(await bucket.InsertAsync(Stored)))!;
         await bucket.ReplaceAsync(1, shelf);
-        await bucket.ReplaceAsync(1, shelf with { At = new(7) });
-        Assert.Equal(Stored.Replace("row\":1", "row\":7"), await bucket.GetAsync<string>(1));
+        await bucket.ReplaceAsync(1, shelf with { });
+        await Assert.ThrowsAsync<BucketException>(() => bucket.ReplaceAsync(1, shelf with { At = new(7) }));
+        Assert.Equal(Stored, await bucket.GetAsync<string>(1));
         var changed = shelf with { Lines = [shelf.Lines.Single() with { Amount = 2 }] };
         Assert.Contains("lose its field x", (await Assert.ThrowsAsync<BucketException>(() => bucket.ReplaceAsync(1, changed))).Message);
         await bucket.ReplaceAsync(1, shelf with { Lines = [new("b"), .. shelf.Lines] });
         Assert.Equal(1, await bucket.CountAsync("""{"lines.0.x": null, "lines.1.x": 3}"""));
-        await bucket.ReplaceAsync(await bucket.InsertAsync(new Dog()), new Cat());
+        await bucket.InsertManyAsync<Pet>([new Dog(), new Cat()]);
+        await bucket.ReplaceAsync(2, (await bucket.GetAsync<Cat>(3))! with { Id = 2 });
         Assert.Equal(0, await bucket.CountAsync("""{"breed": ""}"""));
+    }
+
+    [Fact]
+    public void Unknown_fields_move_with_their_instance_and_never_reach_another_type()
+    {
+        var bucket = Open(options: Newest);
+        var pair = bucket.Get<Pair>(bucket.Insert("""{"_id": 1, "a": {"sku": "a", "x": 1}, "b": {"sku": "b", "x": 2}}"""))!;
+        bucket.Replace(1, pair with { A = pair.B, B = pair.A });
+        Assert.Equal(1, bucket.Count("""{"a.x": 2, "b.x": 1}"""));
+        Assert.Single(bucket.Find<Pair>(own => new List<Line> { pair.B }.Contains(own.A) && own.B == pair.A));
+        bucket.Replace(1, new Line("gone"));
+        Assert.Equal(["_id", "sku", "amount"], bucket.Get(1)!.Names);
+        Fails(BucketError.DuplicateKey, () => bucket.Upsert(BucketQuery.ById(bucket.Insert(new Cat())), new Dog()));
+    }
+
+    [Fact]
+    public void A_file_of_the_newest_mapping_records_its_native_values()
+    {
+        using (var native = Open(options: Newest with { NativeValues = true })) native.Insert(new Order());
+        Assert.Single(Open().Find<Order>(o => o.Span == TimeSpan.Zero));
     }
 
     [Fact]
@@ -180,6 +202,8 @@ public partial class TypedModelTests : BucketTest
         Assert.Single(bucket.Find<Person>(p => p.Age == 2 && p.Title == "a b: 0"));
         object[] stale = [update.Set(p => p.Last, "c"), update.Add(p => p.Lines, new Line("a")), new BucketUpdate<Echo>().Set(e => e.N, 1)];
         Assert.All(stale, own => Assert.Contains("stale", Fails(BucketError.InvalidInput, () => bucket.Update("{}", own)).Message));
+        Fails(BucketError.InvalidInput, () => bucket.Update("{}", new BucketUpdate<Price>().Set(price => price.Net, 1)));
+        Fails(BucketError.InvalidInput, () => bucket.Update(bucket.Where<Person>(_ => true), new { Last = "c" }));
     }
 
     [Fact]
@@ -331,6 +355,15 @@ public partial class TypedModelTests : BucketTest
     private readonly record struct Spot(int Row);
 
     private sealed record Shelf(int Id, Spot At, HashSet<Line> Lines);
+
+    private sealed record Pair(Line A, Line B);
+
+    private sealed class Price
+    {
+        public int Net { get; set; }
+
+        public int Gross { get => 2 * Net; set => Net = value / 2; }
+    }
 
     private sealed record Blog(int BlogId, int OwnerId);
 

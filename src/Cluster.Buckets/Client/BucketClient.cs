@@ -87,10 +87,10 @@ public sealed class BucketClient : IBucket
 
     public Task<T?> FindAndUpdateAsync<T>(
         BucketQuery query, object update, bool returnNew = false, bool upsert = false, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", write => write.Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>, cancellation);
+        WriteAsync("find-and-modify", write => write.Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>(), cancellation);
 
     public Task<T?> FindAndDeleteAsync<T>(BucketQuery query, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", Matches(query).Add("remove", true), DocumentOf<T>, cancellation);
+        WriteAsync("find-and-modify", Matches(query).Add("remove", true), DocumentOf<T>(), cancellation);
 
     public Task<long> DeleteAsync(BucketQuery query, CancellationToken cancellation = default) =>
         WriteAsync("delete", Matches(query), reply => reply["deleted"].ToInt64(), cancellation);
@@ -132,8 +132,11 @@ public sealed class BucketClient : IBucket
 
     public ValueTask DisposeAsync() => new(WorkerPool.Shared.RunAsync(Dispose));
 
-    private T? DocumentOf<T>(BsonDocument reply) =>
-        reply["document"] is BsonDocument document ? Types.Decode<T>(RawBson.Encode(document)) : default;
+    private Func<BsonDocument, T?> DocumentOf<T>()
+    {
+        Types.MapOf<T>(); // so that the request names the mapping
+        return reply => reply["document"] is BsonDocument document ? Types.Decode<T>(RawBson.Encode(document)) : default;
+    }
 
     private ValueTask<T?> ReadAsync<T>(string command, BsonDocument arguments, CancellationToken cancellation) =>
         _channel.ReadAsync(command, arguments, cancellation).Select(BucketCommands.Replies.Decode<T>).SingleOrDefaultAsync(cancellation);

@@ -25,7 +25,7 @@ public sealed class BucketClientOptions
     /// <inheritdoc cref="BucketOptions.NativeValues"/>
     public bool NativeValues { get; init; }
 
-    /// <summary>The first write of objects records it. The bucket then refuses typed calls under another.</summary>
+    /// <summary>An empty bucket records it with the first write, and then refuses typed calls under another.</summary>
     public BucketMapping Mapping { get; init; } = BucketMapping.Version2;
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;

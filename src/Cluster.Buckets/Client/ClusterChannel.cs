@@ -37,6 +37,7 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.AttemptTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
         (_nodes, _options, Types) = (nodes, options, new(options.Json, () => new(options.Mapping, options.NativeValues)));
+        if (options.Mapping != BucketMapping.Version2) _ = Types.Mapping; // A chosen one is named from the first request on.
         var handler = options.Handler ?? new SocketsHttpHandler
         {
             UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = options.AttemptTimeout / 3,
@@ -85,7 +86,7 @@ internal sealed class ClusterChannel : IBucketChannel
 
     public async Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation)
     {
-        using var untyped = new ClusterChannel(_nodes, _options);
+        using var untyped = new ClusterChannel(_nodes, _options) { Types = new(null, () => Types.Mapping) };
         var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, BucketClient.Finder(untyped, cancellation));
         await ClusterMapping.ConvertAsync(untyped, conversion, cancellation).ConfigureAwait(false);
         Types = conversion.Target;

@@ -14,15 +14,15 @@ internal static class ClusterMapping
 
     private const int BytesPerStep = 2 << 20;
 
-    /// <summary>Returns what a write of that client records.</summary>
-    public static byte Check(byte mark, Mapping client)
+    /// <summary>Returns what a write of that client records. It cannot speak for documents that are already there.</summary>
+    public static byte Check(Catalog catalog, Mapping client)
     {
-        var own = Mapping.Read(mark);
-        if (mark == 0) return (byte)client.Version;
+        var (mark, own) = (catalog.Mapping, Mapping.Read(catalog.Mapping));
+        if (mark == 0) return catalog.Counters.Documents > 0 ? mark : client.IsStrict ? client.Mark : (byte)client.Version;
         if (own.IsUnsettled) throw BucketException.Invalid("the bucket is partly converted; wait for ConvertAsync, or call it again");
-        return own.Version == client.Version && (client.IsNative || !own.IsNative) ? mark : throw BucketException.Invalid(
-            $"the bucket has the mapping {own.Version}{(own.IsNative ? " with NativeValues" : "")}; set that in BucketClientOptions"
-            + (own.IsStrict ? "" : ", or call ConvertAsync"));
+        return own.Version == client.Version && (client.IsNative == own.IsNative || !own.IsStrict) ? mark : throw BucketException.Invalid(
+            $"the bucket has Mapping = {own.Version}{(own.IsStrict ? $", NativeValues = {own.IsNative}" : "")}; "
+            + "set that in BucketClientOptions, or call ConvertAsync");
     }
 
     /// <summary>Converts all documents before it sends any, so that one which cannot be converted changes nothing.</summary>

@@ -11,6 +11,9 @@ internal static class Riders
     /// <summary>A further condition for writes, after all others.</summary>
     public const string OnWrite = "onWrite";
 
+    /// <summary>A further condition for an upsert, unless the application numbers its documents from 0.</summary>
+    public const string OnNew = "onNew";
+
     /// <summary>The type marker of the document that an upsert inserts.</summary>
     public const string Marker = "marker";
 

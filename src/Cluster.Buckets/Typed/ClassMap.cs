@@ -38,6 +38,8 @@ internal sealed class ClassMap
     /// <summary>The open bucket has written or loaded it as a whole document.</summary>
     public bool IsDocument { get; set; }
 
+    public bool WasLoaded { get; set; }
+
     /// <summary>A struct or a record, whose copy cannot be told from a new one.</summary>
     public bool IsCopied { get; }
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Cluster.Buckets;
 
@@ -9,29 +10,38 @@ internal static class ComputedMembers
 {
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
+    private static readonly ConditionalWeakTable<JsonPropertyInfo, string?[]> Fields = [];
     private static readonly Dictionary<short, OpCode> Codes =
         typeof(OpCodes).GetFields().Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
 
-    /// <summary>False only if the getter reads nothing of its object but the fields of other stored members.</summary>
-    public static bool MayDependOn(this StoredMember computed, StoredMember changed)
+    /// <summary>For a computed member, false only if its getter reads nothing but the fields of other stored members.</summary>
+    public static bool MayDependOn(this StoredMember member, StoredMember changed)
     {
+        // Two members with setters may be views of one field.
+        if (!member.IsComputed)
+            return member.Name != changed.Name && FieldsOf(member).Intersect(FieldsOf(changed)).Any(own => IsOf(own, [member, changed]));
         // A setter with a body may change any field.
-        if ((changed.Property?.AttributeProvider as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false)
-            return true;
-        var others = computed.Parent!.Members.Where(member => member.Name != changed.Name && !member.IsComputed)
-            .Select(member => MemberRules.NameOf(member.Property!)).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var seen = new HashSet<MethodInfo>();
-        return !ReadsOthers(((PropertyInfo)computed.Property!.AttributeProvider!).GetMethod);
-
-        bool ReadsOthers(MemberInfo? used) => used switch
-        {
-            FieldInfo field => others.Contains(field.Name.TrimStart('<', '_').Split('>')[0]),
-            MethodInfo { IsStatic: false } method when method.GetParameters() is [] => !seen.Add(method)
-                || (UsesOfThis(method).All(ReadsOthers)
-                    && (!method.IsVirtual || ReadsOthers(computed.Parent.ValueType.GetMethod(method.Name, Instance, Type.EmptyTypes)))),
-            _ => false,
-        };
+        return (changed.Property?.AttributeProvider as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false
+            || !FieldsOf(member).All(read => IsOf(read, member.Parent!.Members.Where(own => own.Name != changed.Name && !own.IsComputed)));
     }
+
+    private static bool IsOf(string? field, IEnumerable<StoredMember> members) =>
+        members.Any(member => string.Equals(field, MemberRules.NameOf(member.Property!), StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The plain names of the fields that its getter reads; null for any other use of its object.</summary>
+    private static string?[] FieldsOf(StoredMember member) => Fields.GetValue(member.Property!, property =>
+    {
+        var seen = new HashSet<MethodInfo>();
+        return [.. Read((property.AttributeProvider as PropertyInfo)?.GetMethod ?? property.AttributeProvider as MemberInfo)];
+
+        IEnumerable<string?> Read(MemberInfo? used) => used switch
+        {
+            FieldInfo field => [field.Name.TrimStart('<', '_').Split('>')[0]],
+            MethodInfo { IsStatic: false } method when method.GetParameters() is [] => !seen.Add(method) ? [] : UsesOfThis(method)
+                .Append(method.IsVirtual ? member.Parent!.ValueType.GetMethod(method.Name, 0, Instance, []) : method).SelectMany(Read),
+            _ => [null],
+        };
+    });
 
     /// <summary>The field or method that takes each load of <c>this</c>; null for any other use.</summary>
     private static IEnumerable<MemberInfo?> UsesOfThis(MethodInfo method)

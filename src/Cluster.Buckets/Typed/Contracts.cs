@@ -14,8 +14,11 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
     private readonly FieldRules _fields = new(options, mapping);
     private readonly ConcurrentDictionary<Type, ClassMap> _maps = [];
     private readonly ConcurrentDictionary<(Type, JsonConverter?, JsonNumberHandling?), JsonTypeInfo> _holders = [];
+    private UnknownFields? _unknown;
 
     public Mapping Mapping => mapping;
+
+    public UnknownFields Unknown => _unknown ?? LazyInitializer.EnsureInitialized(ref _unknown, () => new(this));
 
     public JsonSerializerOptions Writing =>
         field ??= With(ValueConverters.ForWriting(mapping.IsNative, Reading.NumberHandling), new(Reading));

@@ -26,7 +26,9 @@ internal sealed class KeptFields(BsonDocument places)
         foreach (var field in fields)
             if (FieldOf(source, field.Name) is { } part) Add(field.Value, part, $"{place}.{field.Name}");
         // A loaded instance that has moved here keeps its own fields alone.
-        if (place == Root || !fields.Names.Any(IsKept)) UnknownFields.Add(fields, source, IsKept);
+        if (place != Root && fields.Names.Any(IsKept)) return;
+        if (place != Root && source.Names.FirstOrDefault(IsKept) is { } lost && !Agree(fields, source)) throw Loss(place, lost);
+        UnknownFields.Add(fields, source, IsKept);
 
         bool IsKept(string name) => IsUnknown(fields, name, place);
     }
@@ -58,10 +60,12 @@ internal sealed class KeptFields(BsonDocument places)
             old.RemoveAt(at);
         }
 
-        if (!hasNew || old.SelectMany(source => Unknown(source, place)).FirstOrDefault().Name is not { } lost) return;
-        throw BucketException.Invalid($"a changed element of {place[2..]} would lose its field {lost}, which its type lacks; "
-            + "change it with an update, or give the type [JsonExtensionData]");
+        if (hasNew && old.SelectMany(source => Unknown(source, place)).FirstOrDefault().Name is { } lost) throw Loss(place, lost);
     }
+
+    /// <summary>A changed copy must keep the field, and a new object must not get it.</summary>
+    private static BucketException Loss(string place, string name) => BucketException.Invalid($"a changed object in {place[2..]} "
+        + $"would lose its field {name}, which its type lacks; change it with an update, or give the type [JsonExtensionData]");
 
     private IEnumerable<BsonElement> Unknown(BsonValue value, string place) => value switch
     {

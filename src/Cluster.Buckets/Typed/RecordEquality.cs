@@ -23,8 +23,10 @@ internal sealed class RecordEquality(Contracts contracts, ParameterExpression do
         if (inputs is not [var first, var value] || !IsRecord(value.Type)) return base.VisitMethodCall(node);
         if (node.Method.Name == "Equals" && first.Type == value.Type && node.Object is not null) return Same(first, value);
         if (node.Method.Name != "Contains" || !IsOfFramework(node.Method.DeclaringType)) return base.VisitMethodCall(node);
+        if (IsConstant(first = Unwrap(first)))
+            return ValuesOf(first).Select(own => Same(value, Constant(own, value.Type))).Aggregate((Expression)Constant(false), OrElse);
         var item = Parameter(value.Type, "item");
-        return Call(typeof(Enumerable), nameof(Enumerable.Any), [value.Type], Unwrap(first), Lambda(Same(item, value), item));
+        return Call(typeof(Enumerable), nameof(Enumerable.Any), [value.Type], first, Lambda(Same(item, value), item));
     }
 
     private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : FieldsOf(type.BaseType)
@@ -48,6 +50,7 @@ internal sealed class RecordEquality(Contracts contracts, ParameterExpression do
         if (b is ConstantExpression { Value: null }) return IsNull(Visit(a));
         if (a.Type == typeof(double) || a.Type == typeof(float)) return Call(a, a.Type.GetMethod("Equals", [a.Type])!, b); // NaN too
         if (a.Type == typeof(TimeOnly) || TypedComputation.NameOf(a.Type) is not null) return Equal(a, b);
+        (a, b) = (Unwrap(a), Unwrap(b));
         var type = Plain(a.Type);
         if (!IsRecord(type) || depth > DepthMax || ((b as ConstantExpression)?.Value!.GetType() ?? Plain(b.Type)) != type)
             throw Refuse(a, "compare its members or elements");

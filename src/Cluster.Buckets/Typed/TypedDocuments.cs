@@ -66,7 +66,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if (value is null) return default!;
         if (ownId is not null) Ids.Origins.AddOrUpdate(value, new Origin(ownId, RawBson.Decode(RawBson.IdOf(bson))));
         var map = Contracts.MapOf(value.GetType());
-        map.IsDocument = true;
+        map.IsDocument = map.WasLoaded = true;
         if (map.HoldsJson) Loaded.AddOrUpdate(value, bson);
         if (map.IsModel && RawBson.IdOf(bson).Exists) Remember(value, map, bson);
         return (T)value;
@@ -90,7 +90,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
                 document[member.Name] = form;
         }
 
-        source?.Unknown?.Restore(value, document);
+        if (source is not null || Mapping.IsStrict) Contracts.Unknown.Restore(value, document);
         if (upsert && IdMember.IsUnset(key) && IsNew(value)) return new(id, document, upsert, Replacement.New);
         return new(id, document, upsert, key, Mapping.IsStrict ? UnknownFields.Describe(map, value, document, source is not null) : null);
     }
@@ -98,7 +98,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
     /// <summary>After an upsert: the same instance may be saved again under its unset id.</summary>
     public void Saved(object? value)
     {
-        if (IsNew(value)) _sources.AddOrUpdate(value, new Source(Replacement.New, IsMarked: true, null));
+        if (IsNew(value)) _sources.AddOrUpdate(value, new Source(Replacement.New, IsMarked: true));
     }
 
     /// <summary>The member that gives the document its _id.</summary>
@@ -118,12 +118,14 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if ((map is null && !IsUsed) || change.ElementCount == 0) return (query, change);
         var own = IsMapped(update) && Contracts.MapOf(typed?.Model ?? update.GetType()) is { IsModel: true } model ? model : null;
         if (typed is null && own is not null && Mapping.IsStrict) change = TypedUpdate.OfObject(change, own);
+        else if (own?.Marker?.Name is ['$', ..] name) change.Remove(name); // It would be taken for an operator.
         if (own is not null && own.Type.IsAssignableTo(map?.Type ?? own.Type)) map = own;
         if (map is null) return (query.And([.. Contracts.Documents.SelectMany(known => TypedUpdate.CheckNames(change, known))]), change);
         if (typed is null) change = TypedUpdate.Adapt(change, update!, map);
+        if (Mapping.IsStrict && map != query.Class && map.Marker is { } kind) query = query.And(kind.Filter(map));
         if (!upsert) return (query, change);
         if (map.Marker is { } marker) query = query.And(marker.OnInsert());
-        if (IsNew(update)) query = query.And(WriteChecks.HasKey());
+        if (IsNew(update)) query = query.And(Riders.Of(Riders.OnNew, WriteChecks.HasKey()));
         return (query, map.IsModel && Mapping.IsStrict ? change.Set(UpsertTemplate.Operator, UpsertTemplate.Of(map)) : change);
     }
 
@@ -131,20 +133,20 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
     public BucketQuery? OfClass<T>(BucketQuery? query) =>
         MapOf<T>() is { Marker: { } kind } map && Mapping.IsStrict && query?.Class != map ? (query ?? new()).And(kind.Filter(map)) : query;
 
-    /// <summary>Whether it has no id, gets none under this mapping, and was neither loaded nor saved.</summary>
+    /// <summary>Whether it has no id, gets none, and is neither a loaded or saved object nor an immutable copy of one.</summary>
     private bool IsNew([NotNullWhen(true)] object? value) => IsMapped(value) && value is not (ValueType or ITypedUpdate)
-        && Contracts.MapOf(value.GetType()) is { IsModel: true, Id: { IsGenerated: false, Name: not RawBson.IdName } id }
-        && id.IsLeftUnset(value) && !_sources.TryGetValue(value, out _);
+        && Contracts.MapOf(value.GetType()) is { IsModel: true, Id: { IsGenerated: false, Name: not RawBson.IdName } id } map
+        && (id.IsMutable || map is not { IsCopied: true, WasLoaded: true }) && id.IsLeftUnset(value) && !_sources.TryGetValue(value, out _);
 
     private void Remember(object value, ClassMap map, byte[] bson)
     {
         bool mayHaveUnknown = Mapping.IsStrict ? map.Parts is not [] : !Mapping.FollowsModel && map.Parts.Length + map.FieldNames.Count > 0;
         if (!Mapping.IsStrict && map.Marker is null && !mayHaveUnknown && !IsNew(value)) return;
-        var unknown = mayHaveUnknown ? new UnknownFields(Contracts).Collect(value, RawBson.Decode(bson)) : null;
-        _sources.AddOrUpdate(value, new Source(RawBson.Decode(RawBson.IdOf(bson)), map.Marker?.Covers(bson) == true, unknown));
+        if (mayHaveUnknown) Contracts.Unknown.Collect(value, RawBson.Decode(bson));
+        _sources.AddOrUpdate(value, new Source(RawBson.Decode(RawBson.IdOf(bson)), map.Marker?.Covers(bson) == true));
     }
 
-    private ClassMap? MapOf<T>() =>
+    public ClassMap? MapOf<T>() =>
         typeof(T) == typeof(byte[]) || typeof(T) == typeof(BsonDocument) || typeof(T) == typeof(string) ? null : Contracts.MapOf(typeof(T));
 
     private ClassMap MapOf(LambdaExpression expression)
@@ -154,5 +156,5 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
     }
 
     /// <summary>The document from which an instance was loaded.</summary>
-    private sealed record Source(BsonValue Id, bool IsMarked, UnknownFields? Unknown);
+    private sealed record Source(BsonValue Id, bool IsMarked);
 }

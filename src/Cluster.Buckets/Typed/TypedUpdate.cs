@@ -22,6 +22,8 @@ internal sealed class TypedUpdate(StoredMember root)
     public static BsonDocument Adapt(BsonDocument update, object source, ClassMap map)
     {
         var given = ClassMap.IsAnonymous(source.GetType()) ? map.Contracts.MapOf(source.GetType()).Root.Members : [];
+        if (map.Contracts.Mapping.IsStrict && !map.Type.IsInstanceOfType(source))
+            CheckNothingIsStale([.. PathsOf(update).Select(path => Named(map.Root, path.Split('.')[0])).OfType<StoredMember>()]);
         string[] removed = [.. DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray()))];
         return Renamed(update.Select(step =>
         {
@@ -43,9 +45,7 @@ internal sealed class TypedUpdate(StoredMember root)
 
     /// <summary>For an update without a type: fails on a document to which it would add a member's field under another name.</summary>
     public static IEnumerable<BsonDocument> CheckNames(BsonDocument update, ClassMap map) =>
-        from step in update
-        where step.Name is not ("$unset" or DocumentUpdate.Defaults or UpsertTemplate.Operator)
-        from path in step is { Name: ['$', ..], Value: BsonDocument fields } ? fields.Names : [step.Name]
+        from path in PathsOf(update)
         where !(map.KnownNames.TryGetValue(path, out string? known) && known == path)
         let stored = StoredPath(map.Root, path)
         where stored != path && !DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray())).Contains(stored)
@@ -116,20 +116,30 @@ internal sealed class TypedUpdate(StoredMember root)
         Put("$pullAll", list, list.Element().Store(items.Cast<object?>()));
     }
 
-    /// <summary>Only the application can compute a member, and filters would go on seeing its old value.</summary>
     public BsonDocument Close()
     {
         DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
-        var stale = _changed.SelectMany(member => member.Steps)
-            .SelectMany(step => step.Parent!.Members.Concat(OfSubclasses(step.Parent))
-                .Where(own => own.IsComputed && own.MayDependOn(step)))
-            .FirstOrDefault(member => !_changed.Exists(changed => changed.Path == member.Path));
-        return stale is null ? _update : throw BucketException.Invalid(
+        CheckNothingIsStale(_changed);
+        return _update;
+    }
+
+    /// <summary>Only the application can compute a member, and filters would go on seeing its old value.</summary>
+    private static void CheckNothingIsStale(List<StoredMember> all)
+    {
+        var stale = all.SelectMany(member => member.Steps)
+            .SelectMany(step => step.Parent!.Members.Concat(OfSubclasses(step.Parent)).Where(own => own.MayDependOn(step)))
+            .FirstOrDefault(member => !all.Exists(changed => changed.Path == member.Path));
+        if (stale is null) return;
+        throw BucketException.Invalid(
             $"{stale.Path} is computed and stored, so the update would leave it stale; set it too, mark it [JsonIgnore], or use Replace");
 
         static IEnumerable<StoredMember> OfSubclasses(StoredMember owner) =>
             owner.Contract.PolymorphismOptions?.DerivedTypes.SelectMany(kind => (owner with { Type = kind.DerivedType }).Members) ?? [];
     }
+
+    private static IEnumerable<string> PathsOf(BsonDocument update) => update
+        .Where(step => step.Name is not ("$unset" or DocumentUpdate.Defaults or UpsertTemplate.Operator))
+        .SelectMany(step => step is { Name: ['$', ..], Value: BsonDocument fields } ? fields.Names : [step.Name]);
 
     private static bool IsRequired(StoredMember member) => member.Type == member.ValueType && member.Type.IsValueType;
 

@@ -1,17 +1,19 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
 /// <summary>
-/// The fields that the objects of one loaded document have no members for. Each belongs to the instance that was loaded from beside it.
+/// The fields that loaded objects have no members for. Each belongs to the instance that was loaded from beside it.
 /// Under Version1 they are only the public fields, which release 0.3.0 may have stored.
 /// </summary>
 /// <param name="isConversion">Nothing changes between loading and saving.</param>
 internal sealed class UnknownFields(Contracts contracts, bool isConversion = false)
 {
     /// <summary>By instance, and for a struct by its path from the instance around it.</summary>
-    private readonly Dictionary<object, Dictionary<string, BsonDocument>> _sources = new(ReferenceEqualityComparer.Instance);
+    private readonly ConditionalWeakTable<object, Dictionary<string, BsonDocument>> _sources = [];
+    private volatile bool _hasAny;
 
     private delegate void Visitor(Spot spot, ClassMap map, BsonDocument document);
 
@@ -30,11 +32,11 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
     /// <summary>Describes for <see cref="KeptFields"/> the objects that no loaded instance accounts for. Null if there are none.</summary>
     public static BsonDocument? Describe(ClassMap root, object saved, BsonDocument written, bool isLoaded)
     {
-        if (!isLoaded && !root.IsCopied) return null;
+        if (!isLoaded && !(root.IsCopied && root.WasLoaded)) return null;
         var places = new BsonDocument();
         new UnknownFields(root.Contracts, isConversion: true).Walk(saved, written, new(saved), (spot, map, document) =>
         {
-            if (map.IsClosed && (!isLoaded || map.IsCopied || spot.IsInSet || spot.Place == KeptFields.Root))
+            if (map.IsClosed && (map.IsCopied || spot.IsInSet || spot.Place == KeptFields.Root))
                 KeptFields.Describe(places, spot.Place, map, document);
         });
         return places;
@@ -49,17 +51,17 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
             if (contracts.Mapping.IsStrict && !isConversion && (owner == loaded || path != "")) return;
             if (document.Names.FirstOrDefault(name => IsKept(map, name)) is not { } unknown) return;
             if (contracts.Mapping.IsUnsettled) throw Mapping.Doubt(map.Type, unknown);
-            (_sources.GetValueOrDefault(owner) ?? (_sources[owner] = []))[path] = document;
+            (_sources.GetOrCreateValue(owner)[path], _hasAny) = (document, true);
         });
         return this;
     }
 
     public void Restore(object saved, BsonDocument written)
     {
-        if (_sources.Count == 0) return;
+        if (!_hasAny) return;
         Walk(saved, written, new(saved), (spot, map, document) =>
         {
-            if (_sources.GetValueOrDefault(spot.Owner)?.GetValueOrDefault(spot.Path) is { } source)
+            if (_sources.TryGetValue(spot.Owner, out var own) && own.TryGetValue(spot.Path, out var source))
                 Add(document, source, name => IsKept(map, name));
         });
     }

@@ -177,7 +177,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         {
             Run = open =>
             {
-                byte mark = ClusterMapping.Check(open.Writer.Mapping, client);
+                byte mark = ClusterMapping.Check(open.Writer.Catalog, client);
                 if (KeepsState) open.Writer.Mapping = mark;
                 return write.Run(open);
             },

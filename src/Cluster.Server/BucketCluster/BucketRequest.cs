@@ -74,7 +74,7 @@ internal sealed class BucketRequest
         var command = BucketCommands.Parse(Command, ReadArguments(body));
         return Mapping is not { } client || Command is "status" or "changes" ? command : (bucket, cancellation) =>
         {
-            ClusterMapping.Check(bucket.ReadCatalog().Mapping, client);
+            ClusterMapping.Check(bucket.ReadCatalog(), client);
             return command(bucket, cancellation);
         };
     }

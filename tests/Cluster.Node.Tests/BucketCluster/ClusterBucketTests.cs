@@ -177,7 +177,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await using ClusterBucket a = Node("a"), b = Node("b"), empty = Node("c");
         await InsertAsync(a, 1);
         FailWrite(records, arrives: true);
-        await Assert.ThrowsAnyAsync<Exception>(b.DeleteAsync);
+        await Assert.ThrowsAnyAsync<Exception>(() => b.DeleteAsync());
         Assert.Equal(records == 1, BucketLog.Exists(await HeadAsync()));
         await InsertAsync(a, 2);
         Assert.Equal((expected, expected), (await IdsAsync(a), await IdsAsync(empty)));

@@ -24,6 +24,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
             throw new SettingsException(
                 "akka.remote.dot-netty.tcp.port: `cluster local` needs a fixed port, so that the nodes can find each other");
         CheckPorts(settings, nodes);
+        long memory = Math.Max(MemoryPlan.OfContainer().Bytes / nodes, MemoryPlan.BytesMin);
         var all = ImmutableArray.CreateBuilder<LocalNode>(nodes);
         for (int i = 0; i < nodes; i++)
         {
@@ -34,6 +35,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
             Define(arguments, "cluster.bootstrap-expect", nodes.ToString(CultureInfo.InvariantCulture));
             foreach (string definition in definitions) arguments.AddRange("-D", definition);
             Define(arguments, "cluster.node-name", name);
+            if (settings.MemoryLimit is null) Define(arguments, "cluster.memory-limit", $"{memory >> 20}MiB");
             Define(arguments, "cluster.resp.port", Port(settings.Resp.Port, i));
             Define(arguments, "cluster.http.port", Port(settings.Http.Port, i));
             if (settings.SentinelPort > 0) Define(arguments, "cluster.sentinel.port", Port(settings.SentinelPort, i));

@@ -18,6 +18,7 @@ internal sealed class NodeMemory(MemoryBudget budget, ILogger log)
     /// <summary>Of the memory for keys. A cache is meant to be nearly full.</summary>
     private const int AlarmPercent = 80, EvictingAlarmPercent = 97;
 
+    private readonly TrimSchedule _trims = new();
     private int _alarmPercent = AlarmPercent;
     private string? _logged;
     private long _quietUntil;
@@ -63,6 +64,7 @@ internal sealed class NodeMemory(MemoryBudget budget, ILogger log)
     {
         _alarmPercent = evicts ? EvictingAlarmPercent : AlarmPercent;
         budget.Resident?.Review();
+        if (budget.Resident is not null && _trims.IsDue(budget.KeyBytes, Environment.TickCount64)) ResidentMemory.Trim();
         var cache = CollectionCache.OfProcess;
         cache.LimitTo(budget.Plan.CacheBytesBeside(budget.UsedBytes - (budget.Resident is null ? 0 : cache.Bytes)));
         string? alarm = Alarm;

@@ -55,7 +55,8 @@ internal sealed class ResidentMemory
             var began = Environment.TickCount64;
             if ((then > ReleaseAbove && now > _lowestLoad + GrowthPerRelease) || (then > loadMax && began >= _restsUntil))
             {
-                Release();
+                CollectionCache.OfProcess.LimitTo(_plan.CacheBytesMin);
+                Trim();
                 _restsUntil = Environment.TickCount64 + (Environment.TickCount64 - began) * RestPerRelease;
                 (now, then) = Loads(bytes);
                 _lowestLoad = now;
@@ -75,9 +76,9 @@ internal sealed class ResidentMemory
         double With(long more) => Math.Max((resident + more) / _plan.Bytes, (heap + more) / _plan.HeapBytes);
     }
 
-    private void Release()
+    /// <summary>Returns garbage, pooled buffers and the C library's free memory to the system.</summary>
+    public static void Trim()
     {
-        CollectionCache.OfProcess.LimitTo(_plan.CacheBytesMin);
         LargeArrays.Trim(TimeSpan.Zero);
         LargeBlocks.Trim(TimeSpan.Zero);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);

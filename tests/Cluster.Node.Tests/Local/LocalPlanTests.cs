@@ -50,6 +50,14 @@ public class LocalPlanTests
     [Fact]
     public void Port_0_stays_0() => Assert.Equal(0, Settings(LocalPlan.Create(2, ["cluster.resp.port=0"], null).Nodes[1]).Resp.Port);
 
+    [Fact]
+    public void The_nodes_share_the_memory_unless_a_limit_is_given()
+    {
+        long all = MemoryPlan.OfContainer().Bytes;
+        Assert.InRange(LocalPlan.Create(3, [], null).Nodes.Sum(node => Settings(node).MemoryLimit!.Value), all - (3 << 20), all);
+        Assert.Equal(1L << 30, Settings(LocalPlan.Create(3, ["cluster.memory-limit=1GiB"], null).Nodes[2]).MemoryLimit);
+    }
+
     private static ClusterSettings Settings(LocalNode node)
     {
         Assert.Equal(["node", "--data"], node.Arguments.Take(2));

@@ -110,7 +110,7 @@ internal static class GenericCommands
         if (database == keys.Database && call[1].SequenceEqual(call[index])) return call.Fail(SameObject);
         if (keys.Covers(KeyRange.OfKey(database, call[index]))) return true;
         throw CommandLimitException.AnotherShard(
-            "CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join");
+            "CROSSSLOT the target is in another shard: use DUMP and RESTORE, or see cluster reshard --join or --standalone");
     }
 
     private static bool TryDatabase(ref CommandCall call, int index, out int database)
@@ -134,7 +134,7 @@ internal static class GenericCommands
         else if (first != second && !(IsWhole(first) && IsWhole(second)))
         {
             throw CommandLimitException.AnotherShard(
-                "CROSSSLOT both databases must be whole in the command's shard: SELECT one, or see cluster reshard --join");
+                "CROSSSLOT both databases must be whole in the command's shard: SELECT one, or see cluster reshard --join or --standalone");
         }
         else
         {

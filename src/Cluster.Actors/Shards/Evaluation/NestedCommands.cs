@@ -117,7 +117,8 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
         {
             if (staged.Owns(arguments[key])) continue;
             throw CommandLimitException.AnotherShard(
-                "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}");
+                "ERR Script attempted to access a non local key in a cluster node: declare it, and give all keys one {tag}"
+                + ", or see cluster reshard --standalone");
         }
 
         return command.AddsData && staged.Keyspace.RefusesData ? MemoryRules.Full : null;

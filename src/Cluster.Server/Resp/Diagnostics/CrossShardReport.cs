@@ -15,7 +15,7 @@ internal sealed record CrossShardRefusals(string Command, long Count, string Cli
         $"{Command} was refused {(Count == 1 ? "once" : $"{Count} times")} because it needs several shards (CROSSSLOT): "
         + $"it came from {Client}"
         + (Keys is [] ? "" : $" with {string.Join<SampleKey>(", ", Keys)} in database {Keys[0].Database}")
-        + ". `cluster reshard --standalone` makes the cluster work like one Redis";
+        + ". `cluster reshard --standalone` makes the cluster work like one Redis, for clients that are not in cluster mode";
 }
 
 /// <summary>

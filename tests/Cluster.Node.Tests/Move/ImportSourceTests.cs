@@ -50,13 +50,14 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
     [InlineData("SELECT 1,RPUSH l 1,SET w1 5 SOON,SORT l GET w* STORE d", "1 l -1 [1]")]
     [InlineData("SELECT 20,SET a 5,MOVE a 0,SELECT 0,INCR a,INCR b", "0 b -1 '1'")]
     [InlineData("MSET {a}2 1 b 1 c 1,JSON.SET a $ 1,RENAME a {a}2,RENAME {a}2 b,COPY b c REPLACE,SET c 2 XX", "0 c -1 '2'")]
+    [InlineData("JSON.SET a $ 1,MSETEX 1 a 5 XX,INCR a", "0 a -1 '6'")]
     public async Task No_command_runs_on_a_key_that_differs_because_something_was_left_out(string commands, string contents)
     {
         await ImportAsync(0, "cannot come", AppendOnlyFile(commands.Split(',')), "--partial");
         Assert.Equal(contents.Split(','), await ContentsAsync());
     }
 
-    [Theory, InlineData("SHUFFLE a b"), InlineData("SWAPDB 0 20"), InlineData("MULTI")]
+    [Theory, InlineData("SHUFFLE a b"), InlineData("SWAPDB 0 20"), InlineData("MULTI"), InlineData("CL.THROTTLE a 1 1 1")]
     public async Task No_later_file_is_imported_after_damage_or_a_command_that_may_have_changed_any_key(string command)
     {
         File.Move(AppendOnlyFile("INCR a", command, "INCR a"), Path.Combine(Files.Path, "first.aof"));
@@ -83,20 +84,15 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact]
-    public async Task A_source_that_forbids_PSYNC_leaves_the_keys_and_no_unfinished_move()
-    {
-        using var source = await RedisServer.StartAsync("valkey-9");
-        await source.RunAsync("SET new 1", "ACL SETUSER default -psync");
-        await RunAsync("SET old 1");
-        await ImportAsync(1, "No key was changed", source.Url, "--flush");
-        Assert.Equal(["0 old -1 '1'"], await ContentsAsync());
-        await ImportAsync(0, "no move was unfinished", "--finish");
-    }
+    public Task A_key_that_keeps_the_expiry_time_of_a_module_s_key_is_named() => ImportAsync(0, "'b': only the expiry time", "--partial",
+        AppendOnlyFile("SET c 1 KEEPTTL", "JSON.SET a $ 1", $"PEXPIREAT a {SampleData.Later}", "RENAME a b", "SET b 1 KEEPTTL"));
 
     [Theory]
     [InlineData("valkey-9", false, false), InlineData("valkey-9", true, false), InlineData("valkey-9", false, true)]
     [InlineData("redis-8.8", false, false), InlineData("redis-8.8", true, false), InlineData("redis-8.8", false, true)]
-    public async Task A_slot_migration_loses_nothing_whether_it_finishes_or_is_cancelled(string release, bool precedesCopy, bool finishes)
+    [InlineData("valkey-9", false, true, "-@dangerous")]
+    public async Task A_slot_migration_loses_nothing_whether_it_finishes_or_is_cancelled(
+        string release, bool precedesCopy, bool finishes, string lacking = "-config")
     {
         int bus = Ports.Take();
         using var giver = await StartMasterAsync(release, Ports.Take(), "0 8191");
@@ -105,6 +101,8 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
         foreach (var master in (RedisServer[])[giver, taker]) await AnswersAsync(master, "CLUSTER INFO", "cluster_state:ok");
         // The key b has hash slot 3300.
         await giver.RunAsync(Enumerable.Range(0, 50).Select(i => $"RPUSH {{b}}{i} {i}"));
+        await UserAsync(taker, lacking);
+        string url = await UserAsync(giver, lacking);
         bool isValkey = release == "valkey-9";
         if (precedesCopy)
         {
@@ -113,7 +111,7 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
             await ImportAsync(1, "and 49 more: its hash slot was still arriving", taker.PathOf("dump.rdb"));
         }
 
-        var following = ImportAsync(1, "another import has taken over", giver.Url, "--follow");
+        var following = ImportAsync(1, "another import has taken over", url, "--follow");
         await ArriveAsync();
         if (!precedesCopy) await MigrateAsync();
         await giver.RunAsync("RPUSH {b}1 during");
@@ -122,8 +120,8 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
         await AnswersAsync(finishes ? giver : taker, "INFO keyspace", "keys=1,");
         Assert.Equal("2", (await (finishes ? taker : giver).RunAsync("RPUSH {b}2 after"))[0].Text);
         await ArriveAsync();
-        await ImportAsync(0, "clients can switch now", giver.Url);
-        await ImportAsync(0, "52 keys: no differences", giver.Url, "--verify");
+        await ImportAsync(0, "clients can switch now", url);
+        await ImportAsync(0, "52 keys: no differences", url, "--verify");
         Contents.AssertEqual(await Contents.OfAsync([giver.Port, taker.Port]), await ContentsAsync());
         await taker.RunAsync("INCR a");
         await following;

@@ -32,6 +32,13 @@ public abstract class MoveFixture(RunningNode node) : IClassFixture<RunningNode>
             ? null
             : "not yet");
 
+    /// <summary>Returns the URL of a user who lacks those rights.</summary>
+    private protected static async Task<string> UserAsync(RedisServer source, string lacking)
+    {
+        Assert.True((await source.RunAsync($"ACL SETUSER mover on >secret ~* +@all {lacking}"))[0].IsOk);
+        return source.Url.Replace("//", "//mover:secret@");
+    }
+
     protected static async Task ExpectAsync(int code, string text, params string[] arguments)
     {
         using var output = new StringWriter();

@@ -84,11 +84,12 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
         await ImportAsync(0, "imported 1 keys", Exported);
     }
 
-    [Theory, Trait("Tier", "2"), InlineData(1), InlineData(2)]
-    public async Task Commands_across_shards_take_effect_once_wherever_their_importers_stop(int seed)
+    [Theory, Trait("Tier", "2"), InlineData(1, false), InlineData(2, false), InlineData(3, true), InlineData(4, true)]
+    public async Task Commands_across_shards_take_effect_once_wherever_their_importers_stop(int seed, bool hasQueues)
     {
         // Database 1 is whole, and so acts as the source. That sends only what has changed something.
-        string[] drawn = SampleData.Draw(seed, 400, SampleData.Replicated);
+        string[] queues = ["LPUSH l# ### ###", "LPUSH l0 ###", "RPOPLPUSH l0 l#", "RPOPLPUSH l# l#", "LMOVE l# l# LEFT RIGHT", "RPOP l#"];
+        string[] drawn = SampleData.Draw(seed, 400, hasQueues ? [.. queues, "RPUSH l# ###"] : SampleData.Replicated);
         drawn[30] = "FLUSHDB";
         var replies = await Contents.RunAsync(Port, ["SELECT 1", .. drawn]);
         string[] sent = [.. drawn.Where((command, i) =>
@@ -115,7 +116,7 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
         }
 
         var databases = (await ContentsAsync()).ToLookup(line => line[0], line => line[1..]);
-        Assert.InRange(databases['1'].Count(), 20, 40);
+        Assert.InRange(databases['1'].Count(), hasQueues ? 4 : 20, 40);
         Contents.AssertEqual([.. databases['1']], [.. databases['0']]);
     }
 

@@ -38,7 +38,7 @@ internal sealed class Comparison : IDisposable
     private long Now => _clockOffset + Environment.TickCount64;
 
     /// <summary>Returns whether both sides are equal.</summary>
-    public bool Complete()
+    public bool Complete(bool knowsLibraries)
     {
         CompareExpected();
         var extra = new Summaries(this, key =>
@@ -47,12 +47,15 @@ internal sealed class Comparison : IDisposable
         });
         foreach (int database in Enumerable.Range(0, Databases.Count))
         {
-            if (!_options.Map.IsIdentity && !_options.Map.IsNamed(database) && !_databases.Contains(database)) continue;
+            if (!_options.Map.IsIdentity && !_options.Map.IsChosen(database) && !_databases.Contains(database)) continue;
             foreach (var names in _reader.Scan(database))
-                _reader.Read(database, names.Where(name => _seen.Add(ValueDigest.OfName(database, name))), extra);
+            {
+                names.RemoveAll(name => !_options.Map.Selection.Matches(name) || !_seen.Add(ValueDigest.OfName(database, name)));
+                _reader.Read(database, names, extra);
+            }
         }
 
-        if (_libraries.Count > 0 || _options.Map.IsIdentity)
+        if (_libraries.Count > 0 || (knowsLibraries && _options.Map.IsIdentity && _options.Map.Selection.IsAll))
             _libraries.SymmetricExceptWith(_reader.Libraries().Select(Convert.ToHexString));
         foreach (string source in _libraries) Report($"only one side has the library {MoveException.Quote(Convert.FromHexString(source))}");
         _options.Log.Say($"compared {_compared} keys: {(_differences == 0 ? "no" : _differences)} differences"

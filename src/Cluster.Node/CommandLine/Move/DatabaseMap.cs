@@ -21,7 +21,9 @@ internal sealed class DatabaseMap
         }
     }
 
-    public bool IsIdentity => _targets.Count == 0;
+    public Selection Selection { get; init; } = new([], []);
+
+    public bool IsIdentity => _targets.Count == 0 && Selection.Databases.Count == 0;
 
     public static Option<string[]> Option() => new("--db")
     {
@@ -34,9 +36,12 @@ internal sealed class DatabaseMap
 
     public bool IsNamed(int target) => _targets.ContainsValue(target);
 
-    /// <summary>Null if its number is too high, or was given to another.</summary>
-    public int? Of(long database) => _targets.TryGetValue(database, out int to) ? to
+    /// <summary>Whether the user has named a database that comes with this number.</summary>
+    public bool IsChosen(int target) => _targets.Keys.Concat(Selection.Databases).Any(database => Of(database) == target);
+
+    /// <summary>Null if it is not selected, or its number is too high or was given to another.</summary>
+    public int? Of(long database) => !Selection.Has(database) ? null : _targets.TryGetValue(database, out int to) ? to
         : database is >= 0 and < Databases.Count && !IsNamed((int)database) ? (int)database : null;
 
-    public override string ToString() => string.Join(',', _targets.Select(pair => $"{pair.Key}:{pair.Value}"));
+    public override string ToString() => string.Join(',', _targets.Select(pair => $"{pair.Key}:{pair.Value}")) + Selection;
 }

@@ -28,6 +28,7 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
     private void Run(Guid copy)
     {
         var at = lane.Shards.MinBy(shard => shard.Note.Offset)!.Note;
+        found.Modules.AreUnknown = at.Copy == copy && options.IsPartial;
         at = at.Copy != copy
             ? connection.Copy(new KeyLoader(lane, StepOptions.HoldsExpiry), found) with { Copy = copy, LeftOut = found.LeftOut.ToNote() }
             : at with { History = connection.TryContinue(at) ?? throw new StaleCopyException($"the backlog of {Address} has run out") };
@@ -50,6 +51,7 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
             {
                 var command = commands.Next();
                 at = at with { Offset = origin + input.Offset, Selected = commands.Selected, LeftOut = found.LeftOut.ToNote() };
+                if (found.Objection is { } objection) lane.Claim.Object(objection);
                 replay.Run(command, commands.Arguments, at);
                 heardAt = Environment.TickCount64;
             }

@@ -9,6 +9,11 @@ internal sealed record ImportOptions(DatabaseMap Map, MoveLog Log, CancellationT
 
     public bool IsPartial { get; init; }
 
+    public bool Scans { get; init; }
+
+    /// <summary>Commands that combine keys of several shards make the exit code 1.</summary>
+    public bool IsStrict { get; init; }
+
     /// <summary>Those of the cluster. A dry run without --into assumes the most.</summary>
     public ShardMap Shards { get => field ??= ShardMap.Initial(HashSlot.Count); init; }
 }

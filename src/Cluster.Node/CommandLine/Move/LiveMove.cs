@@ -5,6 +5,7 @@ namespace Cluster.Node.CommandLine.Move;
 /// <summary>
 /// Keeps a cluster in step with a running source, with one <see cref="Follower"/> for each master (docs/design/import.md).
 /// After any break all of them start again from what the shards have stored, as a new process would.
+/// Where the source takes no replica, a <see cref="ScanMirror"/> does their work.
 /// </summary>
 internal sealed class LiveMove(SourceServers source, TargetCluster cluster, ImportOptions options)
 {
@@ -13,15 +14,21 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     /// <summary>Each copy burdens the source. After this many in a row that never came into step, another will not either.</summary>
     private const int CopiesMax = 3;
 
+    /// <summary>At the end of a scan, one pass takes the last writes, and the next confirms them. The rest allow for stragglers.</summary>
+    private const int LastPassesMax = 4, RestMillisMin = 1000;
+
     private readonly List<Lane> _lanes = [];
     private readonly List<ReplicaConnection> _connections = [];
     private readonly List<Follower> _followers = [];
     private volatile bool _isInStep, _ends;
-    private bool _hasCopied;
+    private bool _hasCopied, _scans;
     private int _copies;
 
     /// <summary>The cluster has an unfinished move, of this run or an earlier one.</summary>
     public bool HasBegun { get; private set; }
+
+    /// <summary>After the move: why the source's clients may fail on the cluster.</summary>
+    public string? Objection { get; private set; }
 
     /// <summary>Asks it to take the source's last commands and finish. Returns false if it is too far behind. Any thread.</summary>
     public bool TryEnd() => _isInStep && (_ends = true);
@@ -29,13 +36,11 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     public void Run(SourceNode[] first, bool follows)
     {
         _ends = !follows;
-        if (first.Min(master => master.Number("repl_backlog_size")) is < SmallBacklogBytes and var backlog && follows)
-            options.Log.Say($"the source keeps only {backlog >> 10} KiB of commands for a break: raise its repl-backlog-size");
         try
         {
             Move(first[0], stale: null);
         }
-        catch (ObstacleException e) when (options.Flushes && !_hasCopied)
+        catch (ObstacleException e) when (options.Flushes && !_hasCopied && !_scans)
         {
             // The new claim fences the batches that are still under way.
             Move(first[0], e.Message);
@@ -45,7 +50,9 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
     private void Move(SourceNode first, string? stale)
     {
         using var claim = new ImportClaim(cluster, options,
-            record => record.Map == $"{options.Map}" && (record.Source == source.Address.Seed || IsSuccessor(first, record)));
+            record => record.Map == $"{options.Map}" && (record.Source == source.Address.Seed || IsSuccessor(first, record)), waits: true);
+        using var mirror = new ScanMirror(source, claim, options);
+        _scans = options.Scans || claim.Record.Layout == ScanMirror.Layout;
         HasBegun = claim.Record.Source is not null;
         for (string? failure = null; !claim.Record.IsFinishing; options.Stop.WaitHandle.WaitOne(RoundMillis))
         {
@@ -53,11 +60,25 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             {
                 options.Stop.ThrowIfCancellationRequested();
                 var masters = source.Masters();
+                if (_scans)
+                {
+                    mirror.Begin(masters);
+                    HasBegun = true;
+                    Scan(mirror);
+                    break;
+                }
+
                 foreach (var master in masters) _connections.Add(new ReplicaConnection(source.Address, master, options));
+                if (!claim.IsTaken && !TryTake(claim, masters)) continue;
                 Prepare(claim, masters, stale);
                 (stale, failure) = (null, null);
                 Follow(claim, masters);
                 break;
+            }
+            catch (NoReplicaException e) when (!claim.IsTaken)
+            {
+                options.Log.Say(e.Message);
+                _scans = true;
             }
             catch (StaleCopyException e)
             {
@@ -66,7 +87,8 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             catch (ObstacleException e) when ((_hasCopied || !options.Flushes) && _lanes.Exists(lane => IsCopied(lane, claim)))
             {
                 throw new MoveException($"{e.Message}. The move cannot resume past this: keep the source's clients from sending it, and "
-                    + "add --flush for a new copy. To give up or to change --db, first run `cluster import --finish`") { IsFinal = true };
+                    + "add --flush for a new copy. Or add --scan, which copies values and no commands. "
+                    + "To give up or to change --db, first run `cluster import --finish`") { IsFinal = true };
             }
             catch (IOException e)
             {
@@ -80,8 +102,71 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             }
         }
 
+        claim.Take();
+        Objection = claim.Record.Objection;
         claim.Finish();
-        options.Log.Say("the move is finished: clients can switch now");
+        options.Log.Say("the move is finished"
+            + (Objection is null ? ": clients can switch now" : $", but do not switch yet: {Objection}"));
+    }
+
+    /// <summary>
+    /// Fences a running importer only after every master has agreed to PSYNC. Returns false if that importer has just begun or ended.
+    /// </summary>
+    private bool TryTake(ImportClaim claim, SourceNode[] masters)
+    {
+        if (Array.Find(masters, master => master.Info.Count == 0) is { } closed)
+            throw new NoReplicaException($"{closed.Address} refuses INFO, which a move by PSYNC needs");
+        var found = claim.Record;
+        if (found.Source is null) AskForCopies(claim, masters);
+        foreach (var master in found.Source is null ? [] : masters)
+        {
+            // From its newest offset, this costs the source no snapshot.
+            using var probe = new ReplicaConnection(source.Address, master, options);
+            probe.TryContinue(new SourcePosition { History = master.History ?? "?", Offset = master.Offset });
+        }
+
+        claim.Take();
+        if (masters.Min(master => master.Number("repl_backlog_size")) is < SmallBacklogBytes and var backlog && !_ends)
+            options.Log.Say($"the source keeps only {backlog >> 10} KiB of commands for a break: raise its repl-backlog-size");
+        return claim.Record == found;
+    }
+
+    /// <summary>Returns after a pass that began once the end was asked for, and found no change.</summary>
+    private void Scan(ScanMirror mirror)
+    {
+        for (int last = 0; ;)
+        {
+            var (ends, began, found) = (_ends, Environment.TickCount64, new Inventory(isStrict: !options.IsPartial));
+            source.Dispose();
+            string? change = mirror.Pass(source.Masters(), found);
+            if (ends ? change is null : !_isInStep) found.ReportObstacles(options.Log);
+            if (ends && change is null) return;
+            if (ends && ++last == LastPassesMax)
+                throw new MoveException($"the source keeps changing, such as {change}, so clients cannot switch yet: stop its writers");
+            long ended = Environment.TickCount64;
+            (bool isNews, _isInStep) = (!ends && !_isInStep, _isInStep || !ends);
+            if (isNews)
+            {
+                options.Log.Say($"in step with the source, up to the writes since a pass began {(ended - began) / 1000} s ago. "
+                    + "To finish, stop its writers, press Ctrl-C here, and wait for two more passes");
+            }
+
+            // The source gets as much rest as work. Even the last two passes lie far enough apart to notice a writer.
+            do options.Stop.WaitHandle.WaitOne(RestMillisMin);
+            while (!_ends && !options.Stop.IsCancellationRequested && Environment.TickCount64 - ended < ended - began);
+        }
+    }
+
+    /// <summary>Either side may refuse. So the source takes no snapshot, and the cluster deletes no key, before the other agrees.</summary>
+    private int[] AskForCopies(ImportClaim claim, SourceNode[] masters)
+    {
+        var used = masters.SelectMany(master => master.Databases).Distinct().Where(options.Map.Selection.Has).ToList();
+        if (!options.IsPartial && used.FindAll(database => options.Map.Of(database) is null) is [var homeless, ..])
+            throw new NodeRefusedException(DatabaseMap.Homeless(homeless));
+        int[] databases = [.. used.Select(options.Map.Of).OfType<int>()];
+        claim.CheckCopy(databases);
+        ReplicaConnection.AskForCopies(_connections);
+        return databases;
     }
 
     private static bool IsCopied(Lane lane, ImportClaim claim) => lane.Shards[0].Note.Copy == claim.Record.Copy;
@@ -124,13 +209,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
 
         if (++_copies > CopiesMax)
             throw new MoveException($"{stale}, after {CopiesMax} copies. See the source's log and its client-output-buffer-limit");
-        var used = masters.SelectMany(master => master.Databases).Distinct().ToList();
-        if (!options.IsPartial && used.FindAll(database => options.Map.Of(database) is null) is [var homeless, ..])
-            throw new NodeRefusedException(DatabaseMap.Homeless(homeless));
-        int[] databases = [.. used.Select(options.Map.Of).OfType<int>()];
-        // Either side may refuse. So the source takes no snapshot, and the cluster deletes no key, before the other has agreed.
-        claim.CheckCopy(databases);
-        ReplicaConnection.AskForCopies(_connections);
+        int[] databases = AskForCopies(claim, masters);
         HasBegun = true;
         claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), databases);
         _lanes.ForEach(lane => lane.ForgetPositions());
@@ -180,8 +259,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             bool ends = _ends, hasEnded = all.IsCompletedSuccessfully;
             _followers.Find(follower => follower.Running.IsFaulted)?.Running.GetAwaiter().GetResult();
             var masters = source.Masters();
-            if (!masters.Select(now => (now.Address, now.Slots)).SequenceEqual(earlier.Select(then => (then.Address, then.Slots))))
-                throw new IOException("its masters have changed");
+            SourceServers.CheckSame(earlier, masters);
             long lag = _followers.Select((follower, i) => Math.Max(0, masters[i].Offset - follower.Committed ?? 0)).Sum();
             if (hasEnded)
             {
@@ -196,7 +274,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             bool isInStep = _followers.Zip(earlier).All(pair => pair.First.Committed >= pair.Second.Offset), wasInStep = _isInStep;
             (_isInStep, _copies, earlier) = (wasInStep || isInStep, isInStep ? 0 : _copies, masters);
             if (isInStep && !wasInStep && !ends)
-                options.Log.Say("in step with the source. Clients can switch: stop its writers, then press Ctrl-C here to finish");
+                options.Log.Say("in step with the source. To finish, stop its writers, then press Ctrl-C here");
             options.Log.Show(isCopied ? $"lag: {lag} bytes" : $"copying: {_followers.Sum(follower => follower.ReceivedBytes) >> 20} MiB");
             for (int i = 0; ends && isCopied && i < masters.Length; i++) _followers[i].EndAt(masters[i].Offset);
         }

@@ -20,3 +20,6 @@ internal sealed class ObstacleException(string cause) : MoveException(cause);
 
 /// <summary>The source's commands cannot bring the copy up to date. Only a new copy can.</summary>
 internal sealed class StaleCopyException(string cause) : MoveException(cause);
+
+/// <summary>The source does not take the importer as its replica.</summary>
+internal sealed class NoReplicaException(string cause) : MoveException(cause);

@@ -48,7 +48,7 @@ internal sealed class ValueDigest(KeyType type, long horizon) : IValueSink
 
     public void Pending(StreamId id, long deliveredAt, long deliveries) => _sum += Hash(_consumer, id);
 
-    private static ulong Hash(ulong seed, ReadOnlySpan<byte> bytes) => SipHash.Low(Secret, seed, bytes);
+    public static ulong Hash(ulong seed, ReadOnlySpan<byte> bytes) => SipHash.Low(Secret, seed, bytes);
 
     private static ulong Hash(ulong seed, StreamId id) => Hash(seed, MemoryMarshal.AsBytes([id]));
 }

@@ -18,6 +18,10 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     private readonly List<ArgumentRange> _ranges = [];
     private readonly List<int> _keys = [];
     private readonly OptionCheck _options = new();
+    private readonly CommandFilter _filter = new(map.Selection);
+    private readonly CombinedKeys _combined = new(map, shards);
+    private readonly ArgumentList _part = new();
+    private Relevance _relevance;
 
     /// <summary>By the source's numbers.</summary>
     public long Selected { get; set; }
@@ -25,7 +29,8 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     public bool IsInTransaction { get; private set; }
 
     /// <summary>Valid until the next command is read.</summary>
-    public CommandArguments Arguments => new(_bytes.Span, CollectionsMarshal.AsSpan(_ranges));
+    public CommandArguments Arguments =>
+        _relevance == Relevance.Part ? _part.Arguments : new(_bytes.Span, CollectionsMarshal.AsSpan(_ranges));
 
     /// <summary>The arguments that are numbers of databases, from the first to below the end.</summary>
     public static (int First, int End) DatabasesIn(DataCommand command, CommandArguments arguments)
@@ -41,28 +46,23 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     /// <summary>Reads one command. Returns null if there is nothing to run for it.</summary>
     public DataCommand? Next()
     {
+        _relevance = Relevance.Whole;
         var line = source.Line();
         if (line is [] or [(byte)'#', ..]) return null;
         bool fits = TryReadArguments(SizeIn(line, '*'));
         var arguments = Arguments;
         if (arguments.Count == 0) throw Malformed();
         if (arguments.Is(0, "SELECT"u8) && arguments.Count == 2) Selected = NumberOf(arguments[1]);
-        else if (arguments.Is(0, "MULTI"u8) || arguments.Is(0, "EXEC"u8)) IsInTransaction = arguments.Is(0, "MULTI"u8);
-        else if (!ChangesNoData(arguments))
+        else if (arguments.Is(0, "MULTI"u8) || arguments.Is(0, "EXEC"u8))
         {
-            var command = DataCommands.Find(arguments[0]);
-            if (IsOfMigration(command, arguments)) return null;
-            string? cause = fits ? ObstacleOf(command, arguments) : $"the command {arguments.Text(0)} is too large";
-            if (cause is null && found.LeftOut.TryPass(command!, arguments, Selected))
-            {
-                found.Commands++;
-                return command;
-            }
-
-            cause ??= "its command depends on a value or command that is left out";
-            if (!TryLeaveOut(command, arguments, fits))
-                throw new ObstacleException($"{cause}. Even --partial cannot go past it, because it may have changed any key");
-            found.Refuse(cause, arguments[Math.Min(1, arguments.Count - 1)]);
+            IsInTransaction = arguments.Is(0, "MULTI"u8);
+            _combined.Reset();
+        }
+        else if (!ChangesNoData(arguments) && DataCommands.Find(arguments[0]) is var command && !IsOfMigration(command, arguments))
+        {
+            _relevance = _filter.Judge(command, arguments, Selected, fits, _part);
+            if (_relevance == Relevance.Part) command = DataCommands.Find(Arguments[0]);
+            if (_relevance != Relevance.None && TryAdmit(command, Arguments, fits)) return command;
         }
 
         return null;
@@ -80,13 +80,26 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     private static bool IsCluster(CommandArguments command, ReadOnlySpan<byte> subcommand) =>
         command.Count > 1 && command.Is(0, "CLUSTER"u8) && command.Is(1, subcommand);
 
-    /// <summary>
-    /// Whether no command that a cluster runs depends on this unknown one. Modules, vector sets and arrays have types of their own, whose
-    /// keys never come. XNACK changes only the owner of pending entries.
-    /// </summary>
-    private static bool StandsAlone(CommandArguments command) => command[0].Contains((byte)'.') || IsCluster(command, "SYNCSLOTS"u8)
-        || command.Text(0).ToUpperInvariant() is "VADD" or "VREM" or "VSETATTR" or "XNACK"
-            or "ARDEL" or "ARDELRANGE" or "ARINSERT" or "ARMSET" or "ARRING" or "ARSEEK" or "ARSET";
+    private bool TryAdmit(DataCommand? command, CommandArguments arguments, bool fits)
+    {
+        string? cause = _relevance == Relevance.Dependent ? $"the command {arguments.Text(0)} may depend on a key that is not selected"
+            : fits ? ObstacleOf(command, arguments) : $"the command {arguments.Text(0)} is too large";
+        if (cause is null && found.LeftOut.TryPass(command!, arguments, Selected))
+        {
+            found.Commands++;
+            // The clients of a Redis Cluster keep to one hash slot already.
+            if (slots is null) found.Objection ??= _combined.Add(command!, arguments, Selected, IsInTransaction);
+            if (found.Modules.Pass(command!, arguments, _keys) is > 0 and var key)
+                found.Refuse("only the expiry time, if KEEPTTL has taken one from a module's key", arguments[key]);
+            return true;
+        }
+
+        cause ??= "its command depends on a value or command that is left out";
+        if (!TryLeaveOut(command, arguments, fits))
+            throw new ObstacleException($"{cause}. Even --partial cannot go past it, because it may have changed any key");
+        found.Refuse(cause, arguments[Math.Min(1, arguments.Count - 1)]);
+        return false;
+    }
 
     /// <summary>
     /// A master also sends the keys of a slot that it is receiving, and deletes them if that is cancelled. Only the owner's count.
@@ -106,7 +119,15 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     /// <summary>Notes the keys that the command would have changed. Returns false if they are unknown.</summary>
     private bool TryLeaveOut(DataCommand? command, CommandArguments arguments, bool fits)
     {
-        if (command is null) return StandsAlone(arguments) || map.Of(Selected) is null;
+        if (command is null && ModuleKeys.ChangesOnlyThose(arguments))
+        {
+            for (int i = 1; i < arguments.Count; i += arguments.Is(0, "JSON.MSET"u8) ? 3 : arguments.Count) found.Modules.Add(arguments[i]);
+            return true;
+        }
+
+        // XNACK changes only the owner of pending entries.
+        if (command is null) return arguments.Is(0, "XNACK"u8) || IsCluster(arguments, "SYNCSLOTS"u8) || map.Of(Selected) is null;
+        if (_relevance == Relevance.Dependent && command.Name is "eval" or "evalsha") return false;
         if (fits ? !command.Accepts(arguments.Count) : !command.Keys.IsSingle || arguments.Count < DatabasesIn(command, arguments).End)
             return false;
         if (command.Name == "swapdb") return map.Of(NumberOf(arguments[1])) is null && map.Of(NumberOf(arguments[2])) is null;

@@ -20,6 +20,16 @@ internal sealed class Inventory(bool isStrict = false)
 
     public LeftOutKeys LeftOut { get; } = new();
 
+    public ModuleKeys Modules { get; } = new();
+
+    /// <summary>The first finding of <see cref="CombinedKeys"/>.</summary>
+    public string? Objection { get; set; }
+
+    /// <summary>What may be missing, where the importer cannot find out.</summary>
+    public string? Doubt { get; set; }
+
+    public bool LacksLibraries { get; set; }
+
     public bool HasObstacles => _obstacles.Count > 0;
 
     public void Refuse(string cause, ReadOnlySpan<byte> key)
@@ -37,6 +47,7 @@ internal sealed class Inventory(bool isStrict = false)
             if (Keys[database] > 0) log.Say($"database {database}: {Keys[database]} keys");
         log.Say($"found {Keys.Sum()} keys, {Libraries} function libraries and {Commands} commands");
         ReportObstacles(log);
+        if (Objection is not null) log.Say($"warning: {Objection}");
     }
 
     public void ReportObstacles(MoveLog log)
@@ -44,6 +55,7 @@ internal sealed class Inventory(bool isStrict = false)
         if (ModuleData is not null) log.Say($"the settings and indexes of modules, such as {ModuleData}, stay behind");
         foreach (var (cause, (count, first)) in _obstacles)
             log.Say($"cannot come: {first}{(count > 1 ? $" and {count - 1} more" : "")}: {cause}");
+        if (Doubt is not null) log.Say(Doubt);
         LeftOut.Report(log);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class LeftOutKeys
     public void AddChangedBy(DataCommand command, CommandArguments arguments, long selected, DatabaseMap map)
     {
         foreach (var (key, use) in KeysOf(command, arguments, selected))
-            if ((use & KeyUse.Changes) != 0 && map.Of(key.Database) is not null) Add(key);
+            if ((use & KeyUse.Changes) != 0 && map.Of(key.Database) is not null && map.Selection.Matches(key.Bytes)) Add(key);
     }
 
     /// <summary>False if the command's result depends on one of the keys. Otherwise it forgets those that the command replaces.</summary>

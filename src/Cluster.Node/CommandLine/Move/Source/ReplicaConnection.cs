@@ -19,15 +19,9 @@ internal sealed class ReplicaConnection(SourceAddress source, SourceNode master,
     /// <summary>Returns when each master has begun a snapshot. They may wait for some seconds first, so all are asked at once.</summary>
     public static void AskForCopies(params IReadOnlyList<ReplicaConnection> connections)
     {
-        try
-        {
-            foreach (var connection in connections) connection.Synchronize("?", -1);
-            foreach (var connection in connections) connection.ReadAgreement();
-        }
-        catch (MoveException e)
-        {
-            throw new MoveException($"{e.Message.TrimEnd('.', ' ')}. No key was changed. If PSYNC is forbidden there, import a backup");
-        }
+        var unasked = connections.Where(connection => connection._agreed.History is null).ToList();
+        foreach (var connection in unasked) connection.Synchronize("?", -1);
+        foreach (var connection in unasked) connection.ReadAgreement();
     }
 
     /// <summary>Reads the snapshot that was asked for. Returns its position.</summary>
@@ -61,7 +55,10 @@ internal sealed class ReplicaConnection(SourceAddress source, SourceNode master,
         }
     }
 
-    private MoveException NotAsRedis() => new($"{master.Address} does not answer PSYNC as Redis does");
+    private Exception Refusal(string error) => SourceAddress.Refusal(master.Address, error) as IOException
+        ?? (Exception)new NoReplicaException($"{master.Address} refuses PSYNC ({error.Split(", with args")[0]})");
+
+    private NoReplicaException NotAsRedis() => new($"{master.Address} does not answer PSYNC as Redis does");
 
     private void ReadAgreement() =>
         _agreed = NextLine().Split(' ') is ["+FULLRESYNC", var history, var digits, ..] && long.TryParse(digits, out long offset)
@@ -72,7 +69,7 @@ internal sealed class ReplicaConnection(SourceAddress source, SourceNode master,
     {
         Write(RespChannel.Encode(["REPLCONF", "capa", "eof", "capa", "psync2"]));
         // Releases before 3.2 know no capabilities, and need none. Without the permission no acknowledgement would count.
-        if (_channel.ReadLine() is ['-', 'N', ..] refusal) throw SourceAddress.Refusal(master.Address, refusal[1..]);
+        if (_channel.ReadLine() is ['-', 'N', ..] refusal) throw Refusal(refusal[1..]);
         // Valkey sends expiring fields only to a replica that says that it reads them. Redis refuses the option.
         Write(RespChannel.Encode(["REPLCONF", "version", "9.1.0"]));
         _channel.ReadLine();
@@ -84,6 +81,6 @@ internal sealed class ReplicaConnection(SourceAddress source, SourceNode master,
     {
         string line;
         while ((line = _channel.ReadLine()) == "") options.Stop.ThrowIfCancellationRequested();
-        return line[0] == '-' ? throw SourceAddress.Refusal(master.Address, line[1..]) : line;
+        return line[0] == '-' ? throw Refusal(line[1..]) : line;
     }
 }

@@ -7,6 +7,8 @@ namespace Cluster.Node.CommandLine.Move;
 /// <summary>Passes the keys of an RDB file that a cluster can hold to a sink, and notes the others.</summary>
 internal static class Snapshot
 {
+    public const string TooLarge = "a string or element may have at most 64 MiB", NameTooLong = "a name may have at most 1 MiB";
+
     /// <summary>Returns the database that is selected for the commands after it.</summary>
     /// <param name="slots">Those of the master of a Redis Cluster that sends it. The other masters are read too.</param>
     public static long Read(ByteSource source, KeySink sink, Inventory found, ImportOptions options, BitArray? slots = null)
@@ -17,6 +19,9 @@ internal static class Snapshot
             options.Stop.ThrowIfCancellationRequested();
             switch (item.Kind)
             {
+                case RdbItemKind.Key or RdbItemKind.ModuleKey when !options.Map.Selection.Has(item.Database, item.Name):
+                    if (item.Kind == RdbItemKind.Key) reader.TryReadValue(item.Type, KeySink.Nowhere);
+                    break;
                 case RdbItemKind.Key when reader.IsArriving(item.Name) && slots?.Get(HashSlot.Of(item.Name)) != true:
                     if (slots is null) LeaveOut(item, "its hash slot was still arriving from another master, whose file has it", found);
                     reader.TryReadValue(item.Type, KeySink.Nowhere);
@@ -29,6 +34,7 @@ internal static class Snapshot
                     sink.AddLibrary(item.Text.ToArray());
                     break;
                 case RdbItemKind.ModuleKey:
+                    found.Modules.Add(item.Name);
                     found.Refuse($"the module type {Encoding.ASCII.GetString(item.Text)} is not supported", item.Name);
                     break;
                 case RdbItemKind.ModuleData:
@@ -53,7 +59,7 @@ internal static class Snapshot
     {
         if (database is null || item.Name.Length > KeyOperationFormat.KeyBytesMax)
         {
-            found.Refuse(database is null ? DatabaseMap.Homeless(item.Database) : "a name may have at most 1 MiB", item.Name);
+            found.Refuse(database is null ? DatabaseMap.Homeless(item.Database) : NameTooLong, item.Name);
             reader.TryReadValue(item.Type, KeySink.Nowhere);
             return;
         }
@@ -64,7 +70,7 @@ internal static class Snapshot
         else
         {
             sink.Abandon();
-            LeaveOut(item, "a string or element may have at most 64 MiB", found);
+            LeaveOut(item, TooLarge, found);
             return;
         }
 

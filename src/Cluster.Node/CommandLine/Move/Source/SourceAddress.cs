@@ -28,7 +28,7 @@ internal sealed class SourceAddress
         }
 
         if (_url.AbsolutePath is not ("" or "/" or "/0"))
-            throw new NodeRefusedException($"all databases of a source move together: leave out {_url.AbsolutePath}");
+            throw new NodeRefusedException($"leave out {_url.AbsolutePath}: all databases move, unless --only-db names some");
         _password = Environment.GetEnvironmentVariable(PasswordVariable)?.TrimEnd('\r', '\n');
         string[] given = end == start ? [] : [.. url[start..(end - 1)].Split(':', 2).Select(Uri.UnescapeDataString)];
         if (given.Length == 2 || (given.Length == 1 && _password is { Length: > 0 })) _user = given[0];
@@ -65,7 +65,7 @@ internal sealed class SourceAddress
 
     public static Exception Refusal(string node, string error) => error.Split(' ')[0] switch
     {
-        "LOADING" or "NOMASTERLINK" or "MASTERDOWN" or "BUSY" => new IOException(error),
+        "LOADING" or "NOMASTERLINK" or "MASTERDOWN" or "BUSY" or "MOVED" or "ASK" or "CLUSTERDOWN" => new IOException(error),
         "NOAUTH" or "WRONGPASS" => new MoveException($"{node} answers: {error} Put its password into the URL or {PasswordVariable}"),
         _ => new MoveException($"{node} answers: {error}"),
     };

@@ -10,6 +10,8 @@ internal sealed record SourceNode(string Address, string Slots, Dictionary<strin
 {
     public long Offset => Number("master_repl_offset");
 
+    public string? History => Info.GetValueOrDefault("master_replid") ?? Info.GetValueOrDefault("run_id");
+
     public IEnumerable<long> Databases =>
         Info.Keys.Where(name => name is ['d', 'b', .., >= '0' and <= '9']).Select(name => long.Parse(name.AsSpan(2)));
 
@@ -20,7 +22,7 @@ internal sealed record SourceNode(string Address, string Slots, Dictionary<strin
 
     /// <summary>Whether its data stems from that position. After a failover it may lack the last commands of its predecessor.</summary>
     public bool Continues(SourcePosition position) =>
-        position.History == (Info.GetValueOrDefault("master_replid") ?? Info.GetValueOrDefault("run_id"))
+        position.History == History
         || (position.History == Info.GetValueOrDefault("master_replid2") && position.Offset < Number("second_repl_offset"));
 
     /// <summary>Null for a single server.</summary>
@@ -46,6 +48,12 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     public static string LayoutOf(SourceNode[] masters) =>
         Convert.ToHexString(SHA256.HashData(Encoding.ASCII.GetBytes(string.Join(',', masters.Select(master => master.Slots)))), 0, 8);
 
+    public static void CheckSame(SourceNode[] earlier, SourceNode[] later)
+    {
+        if (!later.Select(now => (now.Address, now.Slots)).SequenceEqual(earlier.Select(then => (then.Address, then.Slots))))
+            throw new IOException("its masters have changed");
+    }
+
     /// <summary>Like <see cref="Masters"/>, where waiting would only hide a wrong address.</summary>
     public SourceNode[] FirstMasters()
     {
@@ -68,7 +76,7 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
         {
             var first = InfoOf(_known[0]);
             if (first.ContainsKey("sentinel_masters")) throw new MoveException($"{_known[0]} is a sentinel: name its master or a replica");
-            if (first.GetValueOrDefault("cluster_enabled") != "1") return [new SourceNode(_known[0], "", first)];
+            if (!IsCluster(_known[0], first)) return [new SourceNode(_known[0], "", first)];
             var nodes = NodesOf(_known[0]);
             _known = [.. _known.Union(nodes.SelectMany(AddressesOf))];
             var masters = nodes.Where(node => node.Length > 8).Select(MasterOf).OrderBy(node => node.Slots, StringComparer.Ordinal);
@@ -131,6 +139,11 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     private List<string[]> NodesOf(string node) =>
         [.. Lines(node, "CLUSTER", "NODES").Select(line => line.Split(' ')).Where(fields => fields.Length >= 8)];
 
+    private bool IsCluster(string node, Dictionary<string, string> info) => info.Count > 0
+        ? info.GetValueOrDefault("cluster_enabled") == "1"
+        : _channels[node].Ask("HELLO", 2).Items?.Exists(item => item.Text == "cluster") ?? !_channels[node].Ask("CLUSTER", "NODES").IsError;
+
+    /// <summary>Empty where INFO is forbidden.</summary>
     private Dictionary<string, string> InfoOf(string node) => Lines(node, "INFO")
         .Select(line => line.Split(':', 2)).DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[^1]);
 
@@ -138,6 +151,7 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     {
         if (!_channels.TryGetValue(node, out var channel)) _channels[node] = channel = address.Connect(node);
         var reply = channel.Ask(command);
+        if (command is ["INFO"] && reply.IsError && reply.Text.Split(' ') is ["NOPERM", ..] or ["ERR", "unknown", ..]) return [];
         return reply.IsError ? throw SourceAddress.Refusal(node, reply.Text) : reply.Text.Split('\n', StringSplitOptions.TrimEntries);
     }
 }

@@ -27,6 +27,9 @@ internal sealed class BatchWriter<TNote> : IDisposable where TNote : struct
     /// <summary>What the next cut stores. At first it is the shard's.</summary>
     public TNote Note { get; set; }
 
+    /// <summary>A writer whose steps must be committed before the next batch is sent. These links form no cycle.</summary>
+    public BatchWriter<TNote>? After { get; set; }
+
     /// <summary>The sum of the replies so far.</summary>
     public long Counted { get; private set; }
 
@@ -70,6 +73,9 @@ internal sealed class BatchWriter<TNote> : IDisposable where TNote : struct
     public void Send()
     {
         if (_filling.Cuts.Count == 0) return;
+        After?.Send();
+        After?.Wait();
+        After = null;
         Wait();
         (_sent, _filling, _arguments, _elements) = (_filling, _sent, 0, 0);
         _link.Send(_sentHead = HeadOf(0, _sent.Cuts.Count), _sent.Span);

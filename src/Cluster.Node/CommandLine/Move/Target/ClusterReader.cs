@@ -36,6 +36,12 @@ internal sealed class ClusterReader(TargetCluster cluster) : IDisposable
         return _link.Call(command);
     }
 
+    public RespReply Try(int database, params ReadOnlySpan<object> command)
+    {
+        _link.Database = database;
+        return _link.Try(command);
+    }
+
     /// <summary>Passes on those that exist, in any order.</summary>
     public void Read(int database, IEnumerable<byte[]> names, KeySink to)
     {

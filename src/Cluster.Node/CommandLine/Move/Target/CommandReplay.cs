@@ -7,7 +7,7 @@ namespace Cluster.Node.CommandLine.Move;
 /// Runs a source's commands in the cluster (docs/design/import.md). It may begin at any command that every shard has reached.
 /// Invariants:
 ///   I1 a shard with position p has the effects of the commands up to p, and beyond them only work that may be repeated;
-///   I2 no shard passes a command that reads one shard and writes another, until the written one has committed it.
+///   I2 a shard that a command reads does not pass it, until the shard that it writes has committed it.
 /// </summary>
 /// <param name="slots">Those of the source's master; null if it has all keys.</param>
 internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? slots = null)
@@ -16,6 +16,7 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
     private const int ScriptBytesMax = 32 << 20;
 
     private readonly KeyLoader _loader = new(lane, Holds);
+    private readonly ListEnds _lists = new(lane);
     private readonly ArgumentList _rewritten = new();
     private readonly List<int> _keys = [];
     private readonly Dictionary<string, byte[]> _scripts = new(StringComparer.OrdinalIgnoreCase);
@@ -30,6 +31,14 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
         (_after, _database) = (after, options.Map.Of(after.Selected) ?? -1);
         if (command.Keys != KeyPositions.NoKey) lane.Claim.Own(_database);
         command.Keys.Find(arguments, _keys);
+        if (command.Name is "rpoplpush" or "brpoplpush" or "lmove" or "blmove" && OnlyShardOf(arguments) is null)
+        {
+            bool hasSides = command.Name is "lmove" or "blmove";
+            MoveElement(arguments, fromLeft: hasSides && arguments.Is(3, "LEFT"u8), toLeft: !hasSides || arguments.Is(4, "LEFT"u8));
+            return;
+        }
+
+        _lists.Pass(command, arguments, _database, _keys);
         switch (command.Name)
         {
             case "flushall" or "flushdb" or "function":
@@ -43,6 +52,9 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
                 break;
             case "set" when options.IsPartial:
                 RunIn(ShardOf(arguments[1]), WithoutXx(arguments));
+                break;
+            case "msetex" when options.IsPartial:
+                RunAcrossShards(command, arguments);
                 break;
             case "xadd" or "xtrim":
                 AddOrTrim(arguments);
@@ -240,12 +252,6 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
             case "smove":
                 RunForEachKey(words, key => [key == 1 ? "SREM" : "SADD", words[key], words[3]]);
                 break;
-            case "rpoplpush" or "brpoplpush":
-                MoveElement(arguments, fromLeft: false, toLeft: true);
-                break;
-            case "lmove" or "blmove":
-                MoveElement(arguments, arguments.Is(3, "LEFT"u8), arguments.Is(4, "LEFT"u8));
-                break;
             default:
                 Store(words, (KeyUses.Of(command).First & KeyUse.Changes) != 0 ? _keys[0] : _keys[^1]);
                 break;
@@ -271,15 +277,17 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
     private void MoveElement(CommandArguments arguments, bool fromLeft, bool toLeft)
     {
         byte[] from = arguments[1].ToArray(), to = arguments[2].ToArray();
-        if (Lacks(ShardOf(to)))
+        var (origin, destination) = (ShardOf(from), ShardOf(to));
+        _lists.Forget(_database, to);
+        if (Lacks(destination))
         {
-            lane.Drain();
-            var element = lane.Reader.Call(_database, "LINDEX", from, fromLeft ? 0 : -1);
-            RunIn(ShardOf(to), toLeft ? "LPUSH" : "RPUSH", to, element.Kind == '$' ? element.Bytes : throw Missing(arguments));
-            lane.Drain(); // I2
+            if (destination.After is not null || (origin.After ?? destination) != destination) lane.Drain();
+            RunIn(destination, toLeft ? "LPUSH" : "RPUSH", to, _lists.Take(_database, from, fromLeft) ?? throw Missing(arguments));
+            origin.After = destination; // I2
         }
+        else _lists.Forget(_database, from);
 
-        RunIn(ShardOf(from), fromLeft ? "LPOP" : "RPOP", from);
+        RunIn(origin, fromLeft ? "LPOP" : "RPOP", from);
     }
 
     /// <summary>A command that writes one key runs in that key's shard, on copies of the others.</summary>

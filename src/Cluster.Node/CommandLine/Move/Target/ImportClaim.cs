@@ -1,9 +1,16 @@
+using System.Text.Json.Serialization;
+
 namespace Cluster.Node.CommandLine.Move;
 
 /// <summary>An import of commands that has begun and not finished. The first shard stores it as JSON (docs/formats/import.md).</summary>
 /// <param name="Source">A path or HOST:PORT; null if there is no such import.</param>
 /// <param name="Owned">A bit for each database that mirrors the source, and bit 16 for the functions.</param>
-internal readonly record struct MoveRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing);
+internal readonly record struct MoveRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing)
+{
+    /// <summary>The first finding of <see cref="CombinedKeys"/>, for the importer that finishes the move.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Objection { get; init; }
+}
 
 /// <summary>
 /// The right to import, which one process has at a time (docs/design/import.md).
@@ -15,32 +22,27 @@ internal sealed class ImportClaim : IDisposable
 
     public const int FirstLane = ImportCommands.FirstLane;
 
-    private readonly BatchWriter<MoveRecord> _record;
+    private readonly Func<MoveRecord, bool> _mayContinue;
+    private readonly MoveRecord _found;
     private readonly ImportOptions _options;
     private readonly Lock _lock = new();
+    private BatchWriter<MoveRecord>? _record;
     private volatile int _owned;
 
     /// <param name="mayContinue">Asked about an unfinished import, before that is fenced.</param>
-    public ImportClaim(TargetCluster cluster, ImportOptions options, Func<MoveRecord, bool> mayContinue)
+    /// <param name="waits">It only reads until <see cref="Take"/>.</param>
+    public ImportClaim(TargetCluster cluster, ImportOptions options, Func<MoveRecord, bool> mayContinue, bool waits = false)
     {
-        (Cluster, _options) = (cluster, options);
+        (Cluster, _options, _mayContinue) = (cluster, options, mayContinue);
         using var link = new TargetLink(cluster);
-        var state = link.Call("IMPORT.STATE", "", 0); // The empty name has hash slot 0.
-        Check(BatchWriter<MoveRecord>.NoteIn(state));
+        _found = BatchWriter<MoveRecord>.NoteIn(link.Call("IMPORT.STATE", "", 0)); // The empty name has hash slot 0.
+        Adopt();
         Shards = TargetShard.FindAll(cluster);
         Map = TargetShard.MapOf(Shards);
-        foreach (var shard in Shards) shard.Claim(link, Token);
-        _record = new BatchWriter<MoveRecord>(cluster, Shards[0], Token, cell: 0);
-        Check(Record);
-        _owned = Record.Owned;
-
-        void Check(MoveRecord record)
-        {
-            if (record.Source is null || mayContinue(record)) return;
-            throw new NodeRefusedException($"the import of {record.Source}{(record.Map == "" ? "" : $" with --db {record.Map}")} is "
-                + "unfinished: run it again, or end it where it is with `cluster import --finish`");
-        }
+        if (!waits) Take();
     }
+
+    public bool IsTaken => _record is not null;
 
     public TargetCluster Cluster { get; }
 
@@ -51,27 +53,46 @@ internal sealed class ImportClaim : IDisposable
     /// <summary>Gives indexes of <see cref="Shards"/>.</summary>
     public ShardMap Map { get; }
 
-    public MoveRecord Record => _record.Note;
+    public MoveRecord Record => _record?.Note ?? _found;
 
     public IEnumerable<int> OwnedDatabases => Enumerable.Range(0, Databases.Count).Where(Owns);
 
     public bool Owns(int database) => (_owned & (1 << database)) != 0;
 
+    /// <summary>Fences every other importer, and reads the record again.</summary>
+    public void Take()
+    {
+        if (IsTaken) return;
+        using var link = new TargetLink(Cluster);
+        foreach (var shard in Shards) shard.Claim(link, Token);
+        _record = new BatchWriter<MoveRecord>(Cluster, Shards[0], Token, cell: 0);
+        Adopt();
+    }
+
+    /// <summary>Stores and reports the first objection. Any thread.</summary>
+    public void Object(string objection)
+    {
+        if (Record.Objection is not null) return;
+        lock (_lock) Store(Record with { Objection = objection });
+        _options.Log.Say($"warning: {objection}");
+    }
+
     /// <summary>Fails if the import may not empty those databases, or if another has taken over. It changes nothing.</summary>
     public void CheckCopy(IEnumerable<int> databases)
     {
         foreach (int database in databases) BitOfFree(database);
-        Store(Record);
+        if (IsTaken) Store(Record);
     }
 
     /// <summary>Voids all positions, and then empties what the import owns.</summary>
     /// <param name="databases">Those that the source is known to use.</param>
-    public void BeginCopy(string source, string layout, IEnumerable<int> databases)
+    /// <param name="keepsOwned">The caller replaces or deletes every key that an earlier copy has left.</param>
+    public void BeginCopy(string source, string layout, IEnumerable<int> databases, bool keepsOwned = false)
     {
-        int owned = _owned;
+        int owned = _owned, kept = keepsOwned ? owned : 0;
         foreach (int database in databases) owned |= BitOfFree(database);
-        Store(new MoveRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false));
-        Clear(Enumerable.Range(0, Functions + 1).Where(Owns));
+        Store(new MoveRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false) { Objection = Record.Objection });
+        Clear(Enumerable.Range(0, Functions + 1).Where(database => (owned & ~kept & (1 << database)) != 0));
     }
 
     /// <summary>Pins every shard, and stores the name of a new copy there. It stays until the shard evicts a key.</summary>
@@ -137,7 +158,16 @@ internal sealed class ImportClaim : IDisposable
             : throw new MoveException($"the cluster refuses a library of functions: {reply.Text.TrimEnd('.')}"));
     }
 
-    public void Dispose() => _record.Dispose();
+    public void Dispose() => _record?.Dispose();
+
+    private void Adopt()
+    {
+        _owned = Record.Owned;
+        if (Record.Source is null || _mayContinue(Record)) return;
+        string with = Record.Map switch { "" => "", [' ', ..] => " with", _ => " with --db " };
+        throw new NodeRefusedException($"the import of {Record.Source}{with}{Record.Map} is "
+            + "unfinished: run it again, or end it where it is with `cluster import --finish`");
+    }
 
     /// <summary>A move would leave the positions and the record behind, and held keys would never expire.</summary>
     private void Pin(bool isPinned)
@@ -157,7 +187,7 @@ internal sealed class ImportClaim : IDisposable
             return 1 << database;
         throw new NodeRefusedException(database == Functions
             ? "both sides have functions, and the source's commands could change the cluster's. --flush deletes those first"
-            : $"database {database} of the cluster has keys, but the source's commands need it to themselves. "
+            : $"database {database} of the cluster has keys, but the import needs it to itself. "
                 + "--db FROM:TO chooses another, and --flush deletes all its keys first");
     }
 
@@ -173,7 +203,7 @@ internal sealed class ImportClaim : IDisposable
 
     private void Store(MoveRecord record)
     {
-        _record.Note = record;
+        _record!.Note = record;
         _record.Cut();
         _record.Wait();
         _owned = record.Owned;

@@ -87,7 +87,7 @@ internal sealed class Lane : IDisposable
         Reader.Dispose();
     }
 
-    private void RunForEach(List<byte[]> names, StepOptions options, int database, string command)
+    public void RunForEach(List<byte[]> names, StepOptions options, int database, string command)
     {
         foreach (byte[] name in names)
         {

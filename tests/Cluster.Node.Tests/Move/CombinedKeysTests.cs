@@ -11,6 +11,7 @@ public sealed class CombinedKeysTests(RunningNode node) : MoveFixture(node)
     [Theory]
     [InlineData("RPUSH a 1,RPOPLPUSH a b", "RPOPLPUSH combines 'a' and 'b'"), InlineData("SET a 1,MOVE a 2", "--db 0:1")]
     [InlineData("MULTI,DEL a,SADD b 1,EXEC", "a transaction or script with DEL and SADD combines 'a' and 'b'")]
+    [InlineData("MSET a 1 b 1", "MSET combines")]
     public async Task An_import_objects_unless_the_database_stays_whole(string commands, string objection)
     {
         string file = AppendOnlyFile(commands.Split(','));
@@ -22,7 +23,7 @@ public sealed class CombinedKeysTests(RunningNode node) : MoveFixture(node)
 
     [Fact]
     public Task Commands_that_work_on_a_spread_database_meet_no_objection() => ImportAsync(0, "imported", "--strict", AppendOnlyFile(
-        "MSET a 1 b 1", "MULTI", "DEL a", "DEL b", "EXEC", "MULTI", "INCR a", "RENAME a {a}2", "EXEC", "MULTI", "INCR b", "EXEC"));
+        "UNLINK a b", "MULTI", "DEL a", "DEL b", "EXEC", "MULTI", "INCR a", "RENAME a {a}2", "EXEC", "MULTI", "INCR b", "EXEC"));
 
     [Fact]
     public async Task The_importer_that_finishes_a_move_repeats_an_earlier_objection()

@@ -23,8 +23,8 @@ internal sealed class CombinedKeys(DatabaseMap map, ShardMap shards)
     public string? Add(DataCommand command, CommandArguments arguments, long database, bool isInTransaction)
     {
         if (!isInTransaction) Reset();
-        // A node splits these by shard. A source also wraps the deletes of what has expired into transactions.
-        _isAtomic |= command.Name is not ("del" or "unlink" or "mset" or "hdel");
+        // A node splits a delete by shard. A source also wraps the deletes of what has expired into transactions.
+        _isAtomic |= command.Name is not ("del" or "unlink" or "hdel");
         int named = CommandReader.DatabasesIn(command, arguments).First;
         command.Keys.Find(arguments, _keys);
         if (command.Name == "move") _keys.Add(1);

@@ -63,13 +63,30 @@ public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
             Assert.Equal(["db1", "db2", "db3"], keyspace.Split('\n').Where(line => line.Contains(':')).Select(line => line.Split(':')[0]));
         });
 
+    [Fact]
+    public Task On_a_spread_database_applications_lose_nothing_that_they_have_accepted()
+    {
+        var chosen = Application.Selected.Where(one => one.Name.Split(' ')[0] is "Dramatiq" or "Laravel" or "Rails" or "Hangfire");
+        return RunAsync(shards: 3, "cluster", [.. chosen], worksAtFirst: false, faults: async () =>
+        {
+            var episodes = Begin("the database is spread", keepsConnections: false);
+            output.WriteLine(string.Join('\n', await Task.WhenAll(episodes.Select(episode => episode.OfferAsync(60)))));
+            // A job that no worker could take must still be in its queue, and so runs once the shards are joined.
+            using var client = Writers.Connect();
+            Assert.DoesNotMatch("^-", $"{await client.AnswerAsync("CLUSTER", "RESHARD", "1")}");
+            await Poll.UntilAsync("the shards are joined", async () =>
+                $"{await client.AnswerAsync("SUNION", "a", "b", "c")}" is ['-', ..] refusal ? refusal : null, Poll.Seldom);
+            await Task.WhenAll(episodes.Select(episode => episode.SettleAsync()));
+        });
+    }
+
     public void Dispose()
     {
         foreach (var program in _programs) program.Dispose();
         _cluster?.Dispose();
     }
 
-    private async Task RunAsync(int shards, string identity, Application[] applications, Func<Task> faults)
+    private async Task RunAsync(int shards, string identity, Application[] applications, Func<Task> faults, bool worksAtFirst = true)
     {
         // The applications keep the machine busy. That must cause neither an election nor a timeout.
         _cluster = new ThreeNodes(
@@ -82,7 +99,7 @@ public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
             await LeadAsync(null);
             string[] arguments = [$"{Writers.RespPort}", $"{Readers.RespPort}", identity];
             _programs = [.. applications.Select(application => new ApplicationProcess(application, arguments))];
-            await Task.WhenAll(Begin("nothing fails", keepsConnections: true).Select(episode => episode.SettleAsync()));
+            if (worksAtFirst) await Task.WhenAll(Begin("nothing fails", keepsConnections: true).Select(episode => episode.SettleAsync()));
             await faults();
             _episodes.ForEach(episode => episode.Check());
         }

@@ -47,14 +47,25 @@ internal sealed record Application(string Name, Promise Promise, string[] Comman
         new("Sidekiq", Promise.Popped, Script("ruby", "sidekiq_jobs.rb"), KeepsResults: false),
         new("Celery", Promise.Popped, Script(Python, "celery_jobs.py")),
         Django,
+        new("Rails", Promise.Stored, Script("ruby", "rails_cache.rb")),
+        // By chance, the keys of the first queue share one of three shards.
+        Queue("Laravel", "php", "laravel_jobs.php", "default"),
+        Queue("Laravel high", "php", "laravel_jobs.php", "high"),
     ];
+
+    /// <summary>It needs pip, so it runs only when it is named. In the second namespace, a queue's keys share a shard by chance.</summary>
+    private static readonly Application[] OnRequest =
+        [Queue("Dramatiq", Python, "dramatiq_jobs.py", "dramatiq"), Queue("Dramatiq backend", Python, "dramatiq_jobs.py", "backend")];
 
     public int Database { get; init; }
 
     /// <summary>All, or those that CLUSTER_APPLICATIONS names, separated by commas.</summary>
     public static Application[] Selected => Environment.GetEnvironmentVariable("CLUSTER_APPLICATIONS") is { } names
-        ? [.. names.Split(',').Select(name => All.Single(application => application.Name == name))]
+        ? [.. names.Split(',').Select(name => All.Concat(OnRequest).Single(application => application.Name == name))]
         : All;
+
+    private static Application Queue(string name, string interpreter, string file, string queue) =>
+        new(name, Promise.AtLeastOnce, [.. Script(interpreter, file), queue], KeepsResults: false);
 
     private static string[] Script(string interpreter, string file) =>
         [interpreter, Path.Combine(AppContext.BaseDirectory, "Applications", "Programs", file)];

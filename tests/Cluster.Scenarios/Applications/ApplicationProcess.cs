@@ -39,6 +39,8 @@ internal sealed class ApplicationProcess : IDisposable
 
     public ConcurrentQueue<string> WrongAnswers { get; } = [];
 
+    public string? LastError { get; private set; }
+
     /// <summary>Counted from the program's output, so neither the library nor the cluster takes part.</summary>
     public int DeliveriesOf(int item) => _deliveries.GetValueOrDefault(item);
 
@@ -74,6 +76,7 @@ internal sealed class ApplicationProcess : IDisposable
             case ["failed", var reason]: _answers.Writer.TryWrite((false, reason)); break;
             case ["delivered", var item]: _deliveries.AddOrUpdate(int.Parse(item), 1, (_, count) => count + 1); break;
             case ["wrong", var text]: WrongAnswers.Enqueue(text); break;
+            case ["error", var text]: Log.Add($"error {LastError = text}"); break;
             default: Log.Add(line!); break;
         }
     }

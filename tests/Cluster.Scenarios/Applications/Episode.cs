@@ -50,6 +50,14 @@ internal sealed class Episode(ApplicationProcess program, string fault, int firs
         }
     }
 
+    /// <summary>Offers items, and waits until the accepted ones are delivered or the workers report an error.</summary>
+    public async Task<string> OfferAsync(int items)
+    {
+        while (_items < items) await PutAsync();
+        await Poll.UntilAsync($"{Name} delivers or fails", () => Undelivered is [] || program.LastError is not null);
+        return $"{Name} accepted {Accepted} of {items}, of which {Undelivered.Length} wait. {program.LastError}";
+    }
+
     public Task AcceptsMoreAsync()
     {
         _wanted = Accepted + ItemsPerStep;

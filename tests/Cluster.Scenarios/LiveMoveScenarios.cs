@@ -179,6 +179,34 @@ public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
             Poll.UntilAsync(command, async () => await AskAsync(server.Port, command) is var reply && reply.Contains(part) ? null : reply);
     }
 
+    [Fact]
+    public async Task A_server_without_PSYNC_is_moved_under_writes_although_the_importer_is_killed()
+    {
+        int port = await StartNodeAsync(), seed = 0;
+        var source = Keep(await RedisServer.StartAsync("redis-7.0", null, "--rename-command", "PSYNC", "", "--rename-command", "INFO", ""));
+        await source.RunAsync([.. SampleData.AllTypes(), .. Enumerable.Range(0, 20_000).Select(i => $"SET key{i} {i} EX 9000")]);
+        var importer = Import(source.Url, port, "--follow");
+        await WriteUntilAsync(Poll.UntilAsync("keys arrive", async () => await AskAsync(port, "DBSIZE") == "0" ? "none" : null));
+        await importer.KillAsync();
+        await WriteUntilAsync(SaysAsync(importer = Import(source.Url, port, "--follow", "--verify"), "in step"));
+        await WriteUntilAsync(ArrivesAsync(source, port));
+        await source.RunAsync("DEL list2500", "PERSIST scores3", "XACK stream2500 g 9-1");
+        importer.Send(Signal.Interrupt);
+        await SaysAsync(importer, "no differences");
+        Assert.Equal(0, await importer.ExitCodeAsync());
+        Contents.AssertEqual(await Contents.OfAsync([source.Port]), await Contents.OfAsync([port]));
+
+        async Task WriteUntilAsync(Task done)
+        {
+            await Poll.UntilAsync("the step is done", async () =>
+            {
+                await source.RunAsync([$"RENAME key{++seed} moved{seed}", .. SampleData.Draw(seed, 20, SampleData.Replicated)]);
+                return done.IsCompleted ? null : "writing";
+            });
+            await done;
+        }
+    }
+
     public void Dispose()
     {
         foreach (var started in _started) started.Dispose();

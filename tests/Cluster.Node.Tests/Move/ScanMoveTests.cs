@@ -36,6 +36,14 @@ public sealed class ScanMoveTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact]
+    public async Task A_cluster_is_not_imported_into_itself()
+    {
+        await RunAsync("SET a 1");
+        await ImportAsync(2, "is a node of Cluster", $"redis://{Address}", "--flush");
+        Assert.Equal("1", await RunAsync("GET a"));
+    }
+
+    [Fact]
     public async Task A_writer_keeps_a_move_from_finishing_but_expiry_does_not()
     {
         using var source = await RedisServer.StartAsync("valkey-9");
@@ -63,7 +71,8 @@ public sealed class ScanMoveTests(RunningNode node) : MoveFixture(node)
 
         var following = ImportAsync(1, "another import has taken over", source.Url, "--follow", "--flush");
         await AcknowledgedAsync(source, following);
-        await ImportAsync(1, "'dump' command", url);
+        await ImportAsync(1, "With --scan", url);
+        await ImportAsync(1, "'dump' command", url, "--scan");
         await AcknowledgedAsync(source, following);
         Assert.False(following.IsCompleted);
         await ImportAsync(0, "ended the import", "--finish");
@@ -85,16 +94,17 @@ public sealed class ScanMoveTests(RunningNode node) : MoveFixture(node)
         Assert.Equal(["0 a -1 '1'"], await ContentsAsync());
     }
 
-    [Fact]
-    public async Task A_scan_keeps_its_copy_when_the_source_restarts_empty()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_scan_keeps_its_copy_when_the_source_restarts_from_an_older_file(bool hadReplica)
     {
         using var source = await RedisServer.StartAsync("valkey-9");
-        await source.RunAsync("SET a 1");
+        if (hadReplica) await ImportAsync(0, "found 0 keys", source.Url, "--dry-run");
+        await source.RunAsync("SET b 1", "SAVE", "SET a 1");
         var following = ImportAsync(1, "does not continue the history", source.Url, "--scan", "--follow");
         await Poll.UntilAsync("the key arrives", async () => following.IsCompleted || await RunAsync("GET a") == "1" ? null : "not yet");
         source.Kill();
-        using var restarted = await RedisServer.StartAsync("valkey-9", null, "--port", $"{source.Port}");
-        await following;
+        using var restarted = await RedisServer.StartAsync("valkey-9", source.PathOf("dump.rdb"), "--port", $"{source.Port}");
+        await following.WaitAsync(Poll.Patience);
         await ImportAsync(1, "does not continue the history", source.Url);
         Assert.Equal("1", await RunAsync("GET a"));
     }

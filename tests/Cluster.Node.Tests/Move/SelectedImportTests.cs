@@ -33,6 +33,15 @@ public sealed class SelectedImportTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact]
+    public async Task A_selection_of_nothing_is_no_success()
+    {
+        using var source = await RedisServer.StartAsync("valkey-9");
+        await source.RunAsync("SET a 1", "SAVE");
+        foreach (string[] words in (string[][])[[source.Url], [source.Url, "--verify"], [source.PathOf("dump.rdb")]])
+            await ImportAsync(1, "no key came with --match 'a*,b*'", [.. words, "--match", "a*,b*"]);
+    }
+
+    [Fact]
     public async Task A_live_move_a_file_and_their_comparisons_keep_to_the_selection()
     {
         using var source = await RedisServer.StartAsync("valkey-9");

@@ -10,6 +10,7 @@ internal static class FileImport
     {
         files.Read("checking", new KeySink(), replay: null, found, options);
         found.Report(options.Log);
+        options.Map.Selection.CheckFound(found.Keys.Sum() + found.Commands > 0 || found.HasObstacles || files.Damage is not null);
         if (found.Objection is not null && options.IsStrict) throw new MoveException("--strict: nothing was imported");
         if (found.Commands > 0)
             options.Log.Say($"a command can still fail on its data, which ends an import even with --partial. {WithoutCommands}");

@@ -114,6 +114,7 @@ internal sealed class ImportVerb
         else ReadServers(servers, comparison, found, options);
 
         found.ReportObstacles(options.Log);
+        options.Map.Selection.CheckFound(found.Keys.Sum() > 0);
         return comparison.Complete(!found.LacksLibraries) && (options.IsPartial || !found.HasObstacles);
     }
 

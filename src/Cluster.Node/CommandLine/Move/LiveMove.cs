@@ -75,8 +75,9 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
                 Follow(claim, masters);
                 break;
             }
-            catch (NoReplicaException e) when (!claim.IsTaken)
+            catch (NoReplicaException e)
             {
+                if (claim.Record.Source is not null) throw new MoveException($"{e.Message}. With --scan, the move goes on without it");
                 options.Log.Say(e.Message);
                 _scans = true;
             }
@@ -104,7 +105,10 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
 
         claim.Take();
         Objection = claim.Record.Objection;
+        using var reader = new ClusterReader(cluster);
+        bool hasKeys = claim.OwnedDatabases.Any(database => reader.Scan(database).Any());
         claim.Finish();
+        options.Map.Selection.CheckFound(hasKeys);
         options.Log.Say("the move is finished"
             + (Objection is null ? ": clients can switch now" : $", but do not switch yet: {Objection}"));
     }
@@ -274,7 +278,7 @@ internal sealed class LiveMove(SourceServers source, TargetCluster cluster, Impo
             bool isInStep = _followers.Zip(earlier).All(pair => pair.First.Committed >= pair.Second.Offset), wasInStep = _isInStep;
             (_isInStep, _copies, earlier) = (wasInStep || isInStep, isInStep ? 0 : _copies, masters);
             if (isInStep && !wasInStep && !ends)
-                options.Log.Say("in step with the source. To finish, stop its writers, then press Ctrl-C here");
+                options.Log.Say("in step with the source. Clients can switch: stop its writers, then press Ctrl-C here to finish");
             options.Log.Show(isCopied ? $"lag: {lag} bytes" : $"copying: {_followers.Sum(follower => follower.ReceivedBytes) >> 20} MiB");
             for (int i = 0; ends && isCopied && i < masters.Length; i++) _followers[i].EndAt(masters[i].Offset);
         }

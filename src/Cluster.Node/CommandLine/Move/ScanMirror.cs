@@ -9,9 +9,6 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
     /// <summary>It is no layout of masters, so PSYNC never continues from the positions of a scan.</summary>
     public const string Layout = "scan";
 
-    /// <summary>A note has room for this much of the IDs of so many masters.</summary>
-    private const int IdLength = 8, MastersMax = 200;
-
     private readonly SourceScan _scan = new(source.Address, options);
     private readonly Dictionary<(ulong, ulong), (ulong Hash, long ExpiresAt, long Pass)> _known = [];
     private HashSet<string> _libraries = [];
@@ -25,17 +22,16 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
     /// <summary>Changes nothing before each master has given some keys. The keys of an earlier run stay until they are replaced.</summary>
     public void Begin(SourceNode[] masters)
     {
-        if (_pass > 0) return;
+        if (_lane is not null) return;
         var found = new Inventory(isStrict: !options.IsPartial);
         var used = masters.SelectMany(master => _scan.Keys(master, found, samples: true)).Select(key => key.Database).ToHashSet();
         if (_scan.Libraries(masters, found) is [_, ..]) used.Add(ImportClaim.Functions);
         claim.CheckCopy(used);
         claim.Take();
-        _lane ??= new Lane(claim, ImportClaim.FirstLane);
-        CheckHistory(_lane, masters);
+        CheckHistory(masters);
         claim.BeginCopy(source.Address.Seed, Layout, used, keepsOwned: true);
-        _lane.ForgetPositions();
-        Save(_lane, masters);
+        Advance(masters);
+        _lane = new Lane(claim, ImportCommands.SealCell - 1);
         options.Log.Say("copying by SCAN and DUMP: each key is of its own moment, until a pass over all keys finds no change");
         if (masters is [{ Slots: "" }] && used.Any(one => one != ImportClaim.Functions && claim.Map.OnlyShardOf(one) is null))
         {
@@ -48,7 +44,8 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
     public string? Pass(SourceNode[] masters, Inventory found)
     {
         var lane = _lane!;
-        Save(lane, masters);
+        Advance(masters);
+        _pass++;
         var loader = new KeyLoader(lane, StepOptions.HoldsExpiry);
         string? change = CopyLibraries(_scan.Libraries(masters, found), loader) ? "a function" : _hasSwept ? null : "every key";
         long read = 0;
@@ -65,14 +62,14 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
             }
 
             _known[id] = (key.Hash, known.ExpiresAt, _pass);
-            if (++read % 1024 == 0) options.Log.Show($"pass {_pass - 1}: read {read} keys, wrote {loader.Keys}");
+            if (++read % 1024 == 0) options.Log.Show($"pass {_pass}: read {read} keys, wrote {loader.Keys}");
         }
 
         // A key that has moved to another master may have been missed. The source may also have closed idle connections meanwhile.
         source.Dispose();
         var later = source.Masters();
         SourceServers.CheckSame(masters, later);
-        CheckHistory(lane, later);
+        Advance(later);
         if (!_hasSwept || _known.Count > read) Sweep(lane, ref change);
         lane.Drain();
         return change;
@@ -84,30 +81,45 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
         _scan.Dispose();
     }
 
-    /// <summary>A server keeps one of them through a failover, and through a restart with the data of a replicated server.</summary>
-    private static string[] IdsOf(SourceNode master) => [.. ((string[])["run_id", "master_replid", "master_replid2"])
-        .Select(name => master.Info.GetValueOrDefault(name, "")).Where(id => id.Trim('0').Length >= IdLength).Select(id => id[..IdLength])];
+    /// <summary>A master's replication ID also changes with its first replica. Without one, its offset counts no writes.</summary>
+    private static bool Continues(SourceNode master, SourcePosition at) => master.History is null || at.History is null
+        || (at.Run is not null && at.Run == master.Info.GetValueOrDefault("run_id") && !master.Info.ContainsKey("master_host"))
+        || at.History == master.History || (at.Offset > 0 && master.Continues(at));
 
-    /// <summary>The source may have restarted without its data, and the cluster may have the only copy.</summary>
-    private void CheckHistory(Lane lane, SourceNode[] masters)
+    private BatchWriter<SourcePosition> CellOf(int master) =>
+        new(claim.Cluster, claim.Shards[0], claim.Token, ImportClaim.FirstLane + master);
+
+    /// <summary>A master may have restarted without its newest data, and the cluster may have the only copy.</summary>
+    private void CheckHistory(SourceNode[] masters)
     {
         if (Array.Find(masters, master => master.Info.GetValueOrDefault("master_link_status") == "down") is { } replica)
             throw new IOException($"{replica.Address} has lost its master");
-        var (copy, history, _, _) = lane.Shards[0].Note;
-        if (options.Flushes || copy != claim.Record.Copy || history is null || history.Length < IdLength * masters.Length) return;
-        if (history.Split(',').Length == masters.Length
-            && Array.Find(masters, master => IdsOf(master) is [_, ..] ids && !ids.Any(history.Contains)) is { } other)
+        List<SourcePosition> earlier = [];
+        while (!options.Flushes && claim.Record.Source is not null)
         {
-            throw new MoveException($"{other.Address} does not continue the history that was copied. --flush takes what it has now");
+            using var cell = CellOf(earlier.Count);
+            if (cell.Note.Copy != claim.Record.Copy) break;
+            earlier.Add(cell.Note);
         }
+
+        // A Redis Cluster may have grown.
+        var others = Array.FindAll(masters, master => !earlier.Exists(at => Continues(master, at)));
+        if (others.Length > Math.Max(0, masters.Length - earlier.Count))
+            throw new MoveException($"{others[0].Address} does not continue the history that was copied. --flush takes what it has now");
     }
 
-    /// <summary>It writes to every shard, and so also notices that another importer has taken over.</summary>
-    private void Save(Lane lane, SourceNode[] masters)
+    /// <summary>Stores where each master is, and an empty note after the last. So even an idle importer notices its successor.</summary>
+    private void Advance(SourceNode[] masters)
     {
-        CheckHistory(lane, masters);
-        string history = string.Join(',', masters.Take(MastersMax).Select(master => string.Join(' ', IdsOf(master).Take(2))));
-        lane.Save(new SourcePosition(claim.Record.Copy, history, ++_pass, Selected: 0));
+        CheckHistory(masters);
+        for (int i = 0; i <= masters.Length; i++)
+        {
+            using var cell = CellOf(i);
+            cell.Note = masters.ElementAtOrDefault(i) is not { } master ? default
+                : new(claim.Record.Copy, master.History, master.Offset, Selected: 0) { Run = master.Info.GetValueOrDefault("run_id") };
+            cell.Cut();
+            cell.Wait();
+        }
     }
 
     private bool CopyLibraries(List<byte[]>? libraries, KeyLoader loader)

@@ -28,6 +28,12 @@ internal sealed class Selection(string[] databases, string[] patterns)
         return !HasPatterns;
     }
 
+    /// <summary>A selection of nothing is a typing error.</summary>
+    public void CheckFound(bool hasKeys)
+    {
+        if (!IsAll && !hasKeys) throw new MoveException($"no key came with{this}. Each pattern needs its own --match") { IsFinal = true };
+    }
+
     public override string ToString() => string.Concat(Databases.Select(database => $" --only-db {database}"))
         + string.Concat(_patterns.Select(pattern => $" --match '{Encoding.UTF8.GetString(pattern)}'"));
 }

@@ -11,4 +11,8 @@ internal readonly record struct SourcePosition(Guid Copy, string? History, long 
     /// <summary>The <see cref="LeftOutKeys"/> at that place.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? LeftOut { get; init; }
+
+    /// <summary>In a scan, the ID of the master's process.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Run { get; init; }
 }

@@ -53,6 +53,10 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
     public IEnumerable<ScannedKey> Keys(SourceNode master, Inventory found, bool samples = false)
     {
         using var channel = source.Connect(master.Address);
+        // It may be the target under another name, and --flush would then empty the source.
+        if (channel.Ask("IMPORT.STATE", "", 0) is var state && (!state.IsError || state.Text.Split(' ')[0] is "MOVED" or "NOPERM"))
+            throw new NodeRefusedException($"{master.Address} is a node of Cluster, not Redis. Between clusters, use `cluster export`");
+        if (state.Text.Split(' ')[0] is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING" or "BUSY") throw new IOException(state.Text);
         var slots = master.SlotSet();
         HasExactTimes &= channel.Ask("PEXPIRETIME", "").Text is not ['E', 'R', 'R', ..] and var probe && !probe.Contains("pexpiretime");
         foreach (long database in SelectEach(channel, master))

@@ -99,7 +99,8 @@ public sealed class ScanMoveTests(RunningNode node) : MoveFixture(node)
     {
         using var source = await RedisServer.StartAsync("valkey-9");
         if (hadReplica) await ImportAsync(0, "found 0 keys", source.Url, "--dry-run");
-        await source.RunAsync("SET b 1", "SAVE", "SET a 1");
+        await Poll.UntilAsync("the source saves", async () => (await source.RunAsync("SET b 1", "SAVE"))[1].IsOk ? null : "it is busy");
+        await source.RunAsync("SET a 1");
         var following = ImportAsync(1, "does not continue the history", source.Url, "--scan", "--follow");
         await Poll.UntilAsync("the key arrives", async () => following.IsCompleted || await RunAsync("GET a") == "1" ? null : "not yet");
         source.Kill();

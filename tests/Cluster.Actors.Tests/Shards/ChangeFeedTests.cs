@@ -16,6 +16,7 @@ public sealed class ChangeFeedTests : TestKit
     private readonly NodeContext _node;
     private readonly ChangeFeed _feed;
     private int _slotCommands;
+    private volatile bool _isCutOff;
 
     /// <summary>The timeout is shorter than the feed's own, so that it does not end a read in place of the code under test.</summary>
     public ChangeFeedTests() : base("akka.test.single-expect-default = 15s")
@@ -53,6 +54,22 @@ public sealed class ChangeFeedTests : TestKit
         Assert.Equal((2, false), (Volatile.Read(ref _slotCommands), reading.IsCompleted));
     }
 
+    [Fact]
+    public async Task A_feed_outlasts_an_election_but_ends_when_no_leader_answers()
+    {
+        var reading = ReadAsync();
+        foreach (bool isCutOff in (bool[])[false, false, true])
+        {
+            await ExpectMsgAsync<ReadRecords>();
+            _isCutOff = isCutOff;
+            LastSender.Tell(new CommittedRecords(0, ReadVerdict.Done, Lsn.None, null), TestActor);
+        }
+
+        var end = await Assert.ThrowsAsync<ChangeFeedException>(() => reading.WaitAsync(RemainingOrDefault));
+        Assert.True(end.IsTransient);
+        Assert.Contains("reaches no leader", end.Message);
+    }
+
     private Task<List<Change>> ReadAsync() => _feed.ReadAsync(0, "audit").ToListAsync().AsTask();
 
     private void Confirm(ShardQueue queue)
@@ -60,7 +77,8 @@ public sealed class ChangeFeedTests : TestKit
         for (queue.BeginDrain(); queue.TryTake(out var batch); batch.Complete())
         {
             Interlocked.Increment(ref _slotCommands);
-            batch.SetBulk(0, "1"u8);
+            if (_isCutOff) batch.SetError(0, "CLUSTERDOWN no leader"u8);
+            else batch.SetBulk(0, "1"u8);
         }
     }
 }

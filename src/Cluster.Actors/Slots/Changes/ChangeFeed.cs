@@ -70,6 +70,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
             bool ends = after >= records.End;
             if (ends && records.Length == 0) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
+            if (records.Length == 0 && wait > TimeSpan.Zero) await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
             if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
             yield return records;
             records.Dispose();
@@ -79,13 +80,26 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             wait = interval < Quiet ? interval : Quiet;
             if (node.Time.GetElapsedTime(seenAt) < interval) continue;
             seenAt = node.Time.GetTimestamp();
-            await ConfirmAsync(shard, slot, Lsn.None).ConfigureAwait(false);
+            if (await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false) is not null)
+                await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
         }
     }
 
     /// <summary>Acknowledges all changes through the LSN and releases their log. Returns an error or null. Idempotent.</summary>
     public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
         (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
+
+    /// <summary>Throws if this replica gets no new records. A sign of life waits for a leader, so an election ends no feed.</summary>
+    private async Task CheckCurrentAsync(int shard, string slot, CancellationToken cancellation)
+    {
+        if (node.Shards?.Directory[shard] is not { } cell || slots.Map.Is(shard, ShardLife.Gone)) return;
+        if (cell.Resync is not null) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        if (cell.Leadership.Leader is not null) return;
+        string? error = await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false);
+        if (error is null || SlotErrors.IsSealed(error) || cell.Leadership.Leader is not null) return;
+        throw new ChangeFeedException(
+            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})", isTransient: true);
+    }
 
     /// <summary>A quarter of the idle limit, because a sign that is due may wait as long again for the end of a read.</summary>
     private TimeSpan SignOfLife(int shard, string name)

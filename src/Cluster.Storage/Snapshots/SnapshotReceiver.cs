@@ -12,6 +12,10 @@ public sealed class SnapshotReceiver : IDisposable
     private readonly SnapshotReceiveOptions _options;
     private readonly IFileLayer _files;
     private readonly string _incoming;
+
+    /// <summary>Whole and synced files of an earlier snapshot. A name and a length determine the records or values in one.</summary>
+    private readonly HashSet<SnapshotFile> _kept = [];
+
     private byte[] _manifestBytes = [];
     private Guid? _snapshot;
     private SnapshotPosition _position;
@@ -45,6 +49,9 @@ public sealed class SnapshotReceiver : IDisposable
     /// <summary>The size of the stream; 0 until the manifest is complete.</summary>
     public long BytesTotal { get; private set; }
 
+    /// <summary>The last chunk has moved <see cref="Position"/> past files that are here already.</summary>
+    internal bool HasSkipped { get; private set; }
+
     /// <summary>
     /// Resumes an earlier transfer or starts a new one. A partial copy that cannot be resumed (no manifest, corrupt, another shard's) is
     /// discarded. Throws <see cref="SnapshotException"/> (InstallPending) or <see cref="StorageFailedException"/>.
@@ -68,6 +75,7 @@ public sealed class SnapshotReceiver : IDisposable
     public SnapshotAcceptance Accept(ReadOnlySpan<byte> chunk)
     {
         Invariant.Check(!_failed, "a failed receiver accepts no more chunks");
+        HasSkipped = false;
         if (!SnapshotChunk.TryRead(chunk, out var parsed))
             return SnapshotAcceptance.Damaged;
         _failed = true;
@@ -88,6 +96,14 @@ public sealed class SnapshotReceiver : IDisposable
     {
         CloseFile();
         Discard();
+        Forget();
+    }
+
+    /// <summary>Expects another snapshot, which takes over the whole files that it shares with this one.</summary>
+    internal void StartOver()
+    {
+        CloseFile();
+        _kept.UnionWith(Manifest?.Files.Take(_position.File - 1).Where(static file => file.Kind != SnapshotFileKind.ShardManifest) ?? []);
         Forget();
     }
 
@@ -126,7 +142,8 @@ public sealed class SnapshotReceiver : IDisposable
         {
             if (chunk.Position != SnapshotPosition.Start)
                 return SnapshotAcceptance.Other;
-            Reset();
+            if (_snapshot is not null)
+                Reset();
             _snapshot = chunk.Snapshot;
         }
 
@@ -163,10 +180,13 @@ public sealed class SnapshotReceiver : IDisposable
         if (manifest.Id != _snapshot)
             throw new SnapshotException(SnapshotProblem.Damaged, SnapshotFolder.ManifestName, 24, "it is the manifest of another snapshot");
         Refuse(manifest);
-        var free = _files.FreeBytes(_options.Parent);
-        if (free - _options.FreeBytesMin < manifest.FileBytes)
+        _kept.IntersectWith(manifest.Files);
+        if (_files.FolderExists(_incoming))
+            DiscardUnkept();
+        var (free, needed) = (_files.FreeBytes(_options.Parent), manifest.FileBytes - _kept.Sum(static file => file.Length));
+        if (free - _options.FreeBytesMin < needed)
             throw new SnapshotException(SnapshotProblem.NoSpace, _options.Parent, 0,
-                $"it needs {manifest.FileBytes} bytes, but only {free} are free and {_options.FreeBytesMin} must remain free");
+                $"it needs {needed} bytes, but only {free} are free and {_options.FreeBytesMin} must remain free");
 
         _files.CreateFolder(_incoming);
         _files.SyncFolder(_options.Parent);
@@ -174,9 +194,8 @@ public sealed class SnapshotReceiver : IDisposable
         ReceiveState.SaveManifest(_files, _incoming, _manifestBytes.AsSpan(0, length), _options.Environment.CrashPoints);
         _manifestBytes = [];
         SetManifest(manifest, length);
-        _position = new SnapshotPosition(1, 0);
-        OpenFile();
-        return SnapshotAcceptance.Taken;
+        NextFile(manifest);
+        return Settle();
     }
 
     private void Refuse(SnapshotManifest manifest)
@@ -203,6 +222,11 @@ public sealed class SnapshotReceiver : IDisposable
         _bytesUnsynced += content.Length;
         if (_position.Offset == length)
             EndFile(manifest);
+        return Settle();
+    }
+
+    private SnapshotAcceptance Settle()
+    {
         if (!IsComplete && _bytesUnsynced < _options.SyncBytes)
             return SnapshotAcceptance.Taken;
         Save();
@@ -222,7 +246,15 @@ public sealed class SnapshotReceiver : IDisposable
         _file!.Sync();
         _options.Environment.CrashPoints.Reached("receive.file-synced");
         CloseFile();
-        _position = new SnapshotPosition(_position.File + 1, 0);
+        NextFile(manifest);
+    }
+
+    private void NextFile(SnapshotManifest manifest)
+    {
+        var done = _position.File;
+        for (; done < manifest.Files.Count && _kept.Contains(manifest.Files[done]); done++)
+            (BytesReceived, HasSkipped) = (BytesReceived + manifest.Files[done].Length, true);
+        _position = new SnapshotPosition(done + 1, 0);
         if (_position.File <= manifest.Files.Count)
             OpenFile();
     }
@@ -283,18 +315,32 @@ public sealed class SnapshotReceiver : IDisposable
         _namesUnsynced = false;
     }
 
-    /// <summary>Deletes the manifest first, so that a partly deleted folder does not look resumable.</summary>
     private void Discard()
     {
+        _kept.Clear();
         if (_files.FolderExists(_incoming))
         {
-            _files.Delete(Path.Combine(_incoming, SnapshotFolder.ManifestName));
-            _files.SyncFolder(_incoming);
-            _options.Environment.CrashPoints.Reached("receive.discarded");
+            DiscardManifest();
             _files.DeleteFolder(_incoming);
         }
 
         _files.SyncFolder(_options.Parent);
+    }
+
+    private void DiscardUnkept()
+    {
+        DiscardManifest();
+        foreach (var name in _files.ListFiles(_incoming).Except(_kept.Select(static file => file.Name)))
+            _files.Delete(Path.Combine(_incoming, name));
+        _files.SyncFolder(_incoming);
+    }
+
+    /// <summary>It goes first, so that a partly deleted folder does not look resumable.</summary>
+    private void DiscardManifest()
+    {
+        _files.Delete(Path.Combine(_incoming, SnapshotFolder.ManifestName));
+        _files.SyncFolder(_incoming);
+        _options.Environment.CrashPoints.Reached("receive.discarded");
     }
 
     private void CloseFile()

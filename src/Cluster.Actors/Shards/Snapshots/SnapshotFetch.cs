@@ -20,7 +20,7 @@ public sealed record ResyncReport(Guid Source, string Cause, long BytesReceived,
 /// F1 Only the one running worker uses the storage engine's receiver.
 /// F2 Chunks of an older stream are ignored. A new stream starts at the receiver's position.
 /// F3 The shard's folder is not touched here. Only <see cref="Reopening"/> replaces it, and only with a verified snapshot.
-/// A crash leaves the incoming folder. The next fetch resumes it, or drops it if the source has another snapshot.
+/// A crash leaves the incoming folder. The next fetch resumes it, or keeps the files that another snapshot shares with it.
 /// </remarks>
 internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IShardMailbox mailbox, IShardJournal journal) : IBlockingWork
 {
@@ -295,13 +295,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     private void AskNow(bool restart)
     {
         var receiver = _receiver ??= SnapshotReceiver.OpenOrBegin(Options());
-        if (restart && receiver.Snapshot is not null)
-        {
-            receiver.Cancel();
-            receiver.Dispose();
-            _receiver = receiver = SnapshotReceiver.OpenOrBegin(Options());
-        }
-
+        if (restart) receiver.StartOver();
         NoteProgress(receiver);
         if (receiver.IsComplete)
         {
@@ -321,7 +315,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         NoteProgress(_receiver);
         switch (acceptance)
         {
-            case SnapshotAcceptance.Taken or SnapshotAcceptance.Duplicate:
+            case SnapshotAcceptance.Taken or SnapshotAcceptance.Duplicate when !_receiver.HasSkipped:
                 if (_received - _acknowledged >= AcknowledgeBytes) SendRequest();
                 break;
             case SnapshotAcceptance.Complete:
@@ -329,7 +323,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
                 Verify();
                 break;
             default:
-                // F2: a chunk is missing, so a new stream starts here. A different snapshot starts from its beginning.
+                // F2: a chunk is missing or files were skipped, so a new stream starts here. Another snapshot starts with its manifest.
                 lock (_gate)
                 {
                     _stream++;

@@ -12,7 +12,7 @@ namespace Cluster.Actors.Shards;
 /// Invariants:
 /// Q1 The log is pinned before the snapshot's files are held (S14). The pin ends when the receiver acknowledges the snapshot's end to any
 /// leader or is removed, after <see cref="SilenceMicros"/> without a request, or when it holds more than `cluster.wal-keep-bytes`.
-/// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and starts over.
+/// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and asks for a new snapshot.
 /// Q3 A receiver numbers its streams from its clock, which can go back at a restart. So a lower number replaces a silent stream.
 /// </remarks>
 internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration,

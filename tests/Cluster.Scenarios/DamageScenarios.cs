@@ -105,6 +105,19 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
         Assert.Equal(["1000000018", "ada@example.org", "script-value", "intact"], await AskAllAsync(leader));
     }
 
+    [Fact]
+    public async Task Commands_that_meet_damage_on_a_node_alone_get_the_values_of_its_archive()
+    {
+        using var archive = new Folder();
+        using var cluster = new GrowingCluster(nodes: 1, [.. SmallFiles, "cluster.shards=1", $"cluster.archive.url=\"{archive.Path}\""]);
+        var node = cluster.All[0];
+        await node.StartAsync();
+        await WriteAndDestroyAsync(node, isArchived: true);
+
+        Assert.Equal(["1000000018", "ada@example.org", "script-value", "intact"], await AskAllAsync(node));
+        await VerifyAsync([node]);
+    }
+
     [Theory]
     [InlineData("DEL balance mail scripted")]
     [InlineData("FLUSHDB")]
@@ -214,7 +227,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     }
 
     /// <summary>The other writes push each value out of memory, and into an extent of its own.</summary>
-    private static async Task WriteAndDestroyAsync(Member node)
+    private static async Task WriteAndDestroyAsync(Member node, bool isArchived = false)
     {
         (string Key, string Value)[] pairs = [("balance", "1000000017"), ("mail", "ada@example.org"), ("scripted", "script-value")];
         foreach (var (key, value) in pairs.Append(("other", "intact")))
@@ -223,6 +236,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
             for (int i = 0; i < 20; i++) await AskAsync(node, "SET", $"{key}:{i}", new string('f', 300_000));
         }
 
+        if (isArchived) await ArchiveCommand.HasCaughtUpAsync(node);
         foreach (var (_, value) in pairs) Destroy(node, value);
     }
 

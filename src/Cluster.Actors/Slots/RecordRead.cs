@@ -27,15 +27,19 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
             asker.Post(answer);
             return;
         }
+        catch (StorageException) when (answer is { Length: > 0 })
+        {
+            // These records are verified. The next read meets the obstacle.
+            asker.Post(answer);
+            return;
+        }
         catch (LogReleasedException)
         {
             verdict = ReadVerdict.Released;
         }
         catch (StorageException e) when (e is WalCorruptException or { Notice: not null })
         {
-            // The records before the damage are verified. Without any, the shard waits for the repair.
-            if (answer is { Length: > 0 }) asker.Post(answer);
-            else host.Post(new ShardRequest(request with { HasMetDamage = true }, asker));
+            host.Post(new ShardRequest(request with { HasMetDamage = true }, asker));
             return;
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
@@ -44,7 +48,7 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
         }
 
         answer?.Dispose();
-        asker.Post(new CommittedRecords(shard, verdict, request.After, request.Tag) { First = store.FirstLsn });
+        asker.Post(new CommittedRecords(shard, verdict, request.After, request.Tag) { First = store.Log.FirstAfter(request.After) });
     }
 
     private void Read(CommittedRecords answer)

@@ -45,8 +45,8 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>The oldest record that is still here.</summary>
     public Lsn First => store.FirstLsn;
 
-    /// <summary>Whether the record after <paramref name="last"/> has been released. False for a closed log.</summary>
-    internal bool HasReleasedAfter(Lsn last) => store.Log.Segments is [var oldest, ..] && oldest.First > last.Next;
+    /// <summary>Whether the record after <paramref name="last"/> has been released or lost. False for a closed log.</summary>
+    internal bool HasReleasedAfter(Lsn last) => (store.Log.Segments is [var oldest, ..] && oldest.First > last.Next) || IsLost(last.Next);
 
     /// <summary>The end of the segment after that LSN if it can never be uploaded, because no replica has it intact.</summary>
     internal Lsn? LostThrough(Lsn after) => store.Log.Segments switch
@@ -84,7 +84,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
             return null;
         if (store.Log.Segments is [var oldest, ..] && oldest.First.Value == lsn.Value + 1)
             return new LogPoint(lsn, oldest.Header.DigestBefore, oldest.Header.TermBefore);
-        if (lsn < First)
+        if (store.Log.LossAt(lsn)?.Rest is { } rest && rest.First == lsn.Next)
+            return new LogPoint(lsn, rest.DigestBefore, store.Manifest!.Timeline().TermAt(lsn));
+        if (lsn < First || IsLost(lsn))
             return null;
         using var slice = Read(lsn - 1, 1);
         return slice is null ? null : new LogPoint(lsn, slice.Digest, slice.LastTerm);
@@ -100,7 +102,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         if (outcome == LogReadOutcome.NotInBuffer)
             outcome = store.Log.ReadFromDisk(after, bytesMax, out slice);
         if (outcome == LogReadOutcome.Released)
-            throw new LogReleasedException(after.Next, store.FirstLsn);
+            throw new LogReleasedException(after.Next, store.Log.FirstAfter(after));
         return slice;
     }
 
@@ -125,7 +127,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         using var writer = new RecordFileWriter(target, header);
         var marks = new MarkCollector(new ArchiveMark(from.Lsn, from.Digest), also);
         var range = new RangeBuilder(header);
-        while (writer.Last < through && writer.Bytes < bytesMax)
+        while (writer.Last < through && writer.Bytes < bytesMax && (writer.Last == from.Lsn || !IsLost(writer.Last.Next)))
         {
             using var slice = Read(writer.Last, (int)Math.Min(SliceBytes, bytesMax))
                 ?? throw new LogReleasedException(writer.Last.Next, First);
@@ -222,6 +224,22 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         }
 
         return null;
+    }
+
+    /// <summary>Reads the disk only for a record in a damaged range.</summary>
+    private bool IsLost(Lsn record)
+    {
+        try
+        {
+            if (store.Log.LossAt(record) is not null)
+                Read(record - 1, 1)?.Dispose();
+            return false;
+        }
+        catch (StorageException error)
+        {
+            // The upload meets any other error too, and reports it.
+            return error is LogReleasedException;
+        }
     }
 }
 

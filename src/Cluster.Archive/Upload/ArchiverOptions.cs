@@ -33,6 +33,9 @@ public sealed record ArchiverOptions
     /// <summary>If not empty, all content is encrypted to these recipients.</summary>
     public IReadOnlyList<AgeRecipient> Recipients { get; init; } = [];
 
+    /// <summary>Lets repairs read an encrypted archive.</summary>
+    internal IReadOnlyList<AgeIdentity> Identities { get; init; } = [];
+
     public RetryPolicy Retries { get; init; } = new() { Attempts = 2 };
 
     public int SegmentsPerRound { get; init; } = 16;

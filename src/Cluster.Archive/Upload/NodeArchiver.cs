@@ -1,8 +1,10 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage.Archive.Upload;
@@ -203,6 +205,15 @@ public sealed class NodeArchiver : IAsyncDisposable
         await OpenAsync(cancellation).ConfigureAwait(false);
         var (_, info) = await InfoWriter.NewestAsync(_context!, _sides!, cancellation).ConfigureAwait(false);
         DescribedMove = info?.History?.Newest ?? 0;
+    }
+
+    /// <summary>Serves the repair of any replica on this node. It needs no lease.</summary>
+    internal async Task<RepairAnswer> AnswerAsync(int shard, RepairQuery query, SortedSet<Lsn>? lacking, TimeSpan patience)
+    {
+        using var timeout = new CancellationTokenSource(patience);
+        await OpenAsync(timeout.Token).ConfigureAwait(false);
+        var copies = new ArchivedCopies(shard, query, lacking);
+        return await copies.ReadAsync(_context!, _options.Identities, timeout.Token).ConfigureAwait(false);
     }
 
     /// <summary>Applies the retention policy, reading all metadata objects. One node is enough; concurrent calls are harmless.</summary>

@@ -51,6 +51,10 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
 
     public void Forget(string sideName) => _known.TryRemove(sideName, out _);
 
+    /// <summary>The range in the name of an archived segment or its side object; null for other names.</summary>
+    public static Log.SegmentName? SegmentOf(string name) =>
+        Log.SegmentName.TryParse(string.Join('.', name[(name.LastIndexOf('/') + 1)..].Split('.').Take(2)), out var found) ? found : null;
+
     /// <summary>Parses the last LSN from the name of a shard's object; null for other names.</summary>
     public static Lsn? LastOf(string name)
     {

@@ -32,6 +32,7 @@ internal static class ArchiveHosting
             SpoolFolder = Path.Combine(storage.Folder, SpoolFolder),
             Compress = target.Compress,
             Recipients = target.Recipients,
+            Identities = target.TestRestoreIdentities,
             Retries = retries,
             Retention = target.Retention,
             Info = Describe(root, settings, shards, storage.Bootstrap.Load().Committed?.RestoredFrom),

@@ -120,6 +120,7 @@ internal sealed class HostedShards : NodeShards
             Ticker = _ticker,
             Workers = _workers,
             Transfers = _transfers,
+            Archiver = Archive?.Archiver,
             Hybrid = _clocks.Hybrid,
             Clocks = _clocks,
             Time = _time,

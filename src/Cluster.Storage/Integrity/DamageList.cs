@@ -14,9 +14,6 @@ internal sealed class DamageList(Action? changed = null)
     /// <summary>The number of damaged ranges and small files that were ever found.</summary>
     public long Found => Interlocked.Read(ref _found);
 
-    /// <summary>Slots wait at a segment that cannot be repaired. Another replica may still have the part that they need.</summary>
-    public bool HoldsUpSlots { get; set; }
-
     /// <summary>A planted bug, which the simulator must find: point reads ignore a mismatch.</summary>
     internal bool SkipsCheck { get; set; }
 
@@ -26,6 +23,10 @@ internal sealed class DamageList(Action? changed = null)
         range.IsGivenUp = true;
         Advance(range);
     }
+
+    /// <summary>The range in which that record is lost for good, unless its own batch is intact.</summary>
+    internal DamagedRange? LossAt(Lsn record) =>
+        Ranges.FirstOrDefault(range => range.EndsLog && range.Extent.First <= record && record < range.Rest.First);
 
     internal void CountFound() => Interlocked.Increment(ref _found);
 

@@ -32,9 +32,6 @@ internal sealed class DamagedRange
     /// <summary>No replica was out of reach in the last attempt.</summary>
     public bool AllHaveAnswered { get; set; }
 
-    /// <summary>In the last attempt, another replica had the records from this one to the end of the range intact.</summary>
-    public Lsn? HeldFrom { get; set; }
-
     /// <summary>The values that <see cref="Loss"/> describes, with their stored keys if known. Replaced, never changed.</summary>
     internal Dictionary<ValueLocation, byte[]?> Missing { get; set; } = [];
 
@@ -45,11 +42,11 @@ internal sealed class DamagedRange
     /// <summary>A write or sync of its repair has failed. What reads as intact may be only in the page cache.</summary>
     internal bool IsUnsynced { get; set; }
 
-    /// <summary>Slots have had their time to pass it, so snapshots leave its segment out.</summary>
-    internal bool IsPassed { get; set; }
+    /// <summary>It lies in a merged segment, and all replicas were asked in vain. So its unreadable records count as released.</summary>
+    internal bool EndsLog { get; set; }
 
-    /// <summary>The timestamp at which slots began to wait here for records that another replica has.</summary>
-    internal long? HeldSince { get; set; }
+    /// <summary>The last records of a segment's range, as far as others have supplied them. Readers of the log get these.</summary>
+    internal BorrowedRecords Rest { get => field ?? new(Extent.Last.Next, Extent.DigestAfter, []); set; }
 
     internal bool IsDispensable => IsGivenUp && IsSalvaged;
 
@@ -100,6 +97,10 @@ internal sealed class DamagedRange
         }
     }
 }
+
+/// <summary>Records up to the end of a damaged extent, which its digest has proven (S31).</summary>
+/// <param name="Batch">One batch of that segment, or empty.</param>
+internal sealed record BorrowedRecords(Lsn First, ulong DigestBefore, byte[] Batch);
 
 /// <summary>Tells a reader that has met damage whether to wait, and when to try again.</summary>
 internal sealed class DamageNotice

@@ -239,13 +239,27 @@ public sealed class ShardLog
     /// </summary>
     public LogReadOutcome ReadFromDisk(Lsn after, int maxBytes, out LogSlice? slice)
     {
-        slice = _reader.ReadDisk(after.Next, maxBytes);
+        try
+        {
+            slice = _reader.ReadDisk(after.Next, maxBytes);
+        }
+        catch (StorageException error) when (error is not StorageFailedException { IsTransient: true } && LossAt(after.Next) is not null)
+        {
+            slice = null;
+            return LogReadOutcome.Released; // S32
+        }
+
         if (slice is not null)
             return LogReadOutcome.Records;
         if (_writer.IsClosed)
             throw new StorageFailedException(StorageFailure.Closed, "read", _options.Folder);
         return after.Next < FirstLsn ? LogReadOutcome.Released : LogReadOutcome.AtEnd;
     }
+
+    /// <summary>Where the log begins for a reader who was told that the record after that LSN is released. Any thread.</summary>
+    internal Lsn FirstAfter(Lsn after) => Lsn.Max(FirstLsn, LossAt(after.Next)?.Rest.First ?? Lsn.None);
+
+    internal Integrity.DamagedRange? LossAt(Lsn record) => _options.Damage.LossAt(record);
 
     /// <summary>
     /// Copies part of a record, starting at <paramref name="offset"/>, from memory or from the file. Returns false if the record was

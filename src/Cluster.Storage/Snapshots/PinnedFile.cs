@@ -1,3 +1,4 @@
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 
@@ -63,6 +64,32 @@ internal sealed class PinnedSegment(Segment segment, Lsn last, long length, Read
         var overlap = (int)Math.Clamp(inTail, 0, count);
         if (overlap > 0)
             tail.Span.Slice((int)inTail - overlap, overlap).CopyTo(destination[^overlap..]);
+    }
+
+    protected override void Release() => segment.Release();
+}
+
+/// <summary>What follows the damage in a merged segment, as a segment of its own. Takes ownership of the caller's reference.</summary>
+/// <param name="from">Where the file continues the borrowed records.</param>
+internal sealed class PinnedSegmentEnd(Segment segment, BorrowedRecords rest, Term termBefore, long from) : PinnedFile(new SnapshotFile(
+    SnapshotFileKind.Segment, new SegmentName(rest.First, segment.Last).ToString(),
+    SegmentHeader.Bytes + rest.Batch.Length + segment.WrittenBytes - from))
+{
+    public override void Read(long offset, Span<byte> destination)
+    {
+        var headBytes = SegmentHeader.Bytes + rest.Batch.Length;
+        var count = (int)Math.Clamp(headBytes - offset, 0, destination.Length);
+        if (count > 0)
+        {
+            var head = new byte[headBytes];
+            segment.Header.WithStart(segment.Header.SegmentId, rest.First, rest.DigestBefore, termBefore)
+                .Write(head.AsSpan(0, SegmentHeader.Bytes));
+            rest.Batch.CopyTo(head, SegmentHeader.Bytes);
+            head.AsSpan((int)offset, count).CopyTo(destination);
+        }
+
+        if (!segment.Checked.TryRead(from + offset + count - headBytes, destination[count..]))
+            throw new WalCorruptException(segment.Path, from, rest.First, "the file has been truncated");
     }
 
     protected override void Release() => segment.Release();

@@ -1,4 +1,5 @@
 using Cluster.Actors.Wire;
+using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
@@ -127,8 +128,9 @@ public sealed class SnapshotStart : IDisposable
         // Always include the last segment, so that the new log has an end to continue from.
         // A merge that has replaced damage may have passed records that a slot still needs.
         var merged = _merged?.MergedThrough ?? Lsn.None;
-        while (_segments.Count > 1 && _segments[0].Last <= merged
-            && (_segments[0].Last < _slotFloor || _log.Damage.Ranges.Any(range => range.IsPassed && range.File == _segments[0].Checked)))
+        var skipped = _log.Damage.Ranges.Where(range => range.Extent.Last <= merged && MaySkip(range)).MaxBy(range => range.Extent.Last);
+        var rest = skipped?.Rest;
+        while (_segments.Count > 1 && _segments[0].Last <= merged && (_segments[0].Last < _slotFloor || _segments[0].Last < rest?.First))
         {
             _segments[0].Release();
             _segments.RemoveAt(0);
@@ -145,12 +147,18 @@ public sealed class SnapshotStart : IDisposable
         {
             files.Add(i == _segments.Count - 1
                 ? new PinnedSegment(_segments[i], end, length, _shortenedBatch)
+                : _segments[i].Checked == skipped?.File
+                ? new PinnedSegmentEnd(_segments[i], rest!, _terms.TermAt(rest!.First - 1), skipped.Extent.End)
                 : new PinnedSegment(_segments[i], _segments[i].Last, _segments[i].WrittenBytes));
         }
 
         _segments.Clear();
         return files;
     }
+
+    /// <summary>The snapshot's log may begin after it: no slot needs an earlier record, or no replica could supply one.</summary>
+    private bool MaySkip(DamagedRange range) => range.Extent.Kind == ExtentKind.Batches
+        && (range.Rest.First <= _slotFloor || (range.EndsLog && range.Rest.First > range.Extent.First));
 
     private SnapshotManifest Describe(Lsn end, ulong digest, List<PinnedFile> files, ControlRecord? configuration, ControlRecord? topology)
     {

@@ -74,7 +74,7 @@ public sealed class CommittedRecordReader : IDisposable
         if (outcome == LogReadOutcome.NotInBuffer)
             outcome = _store.Log.ReadFromDisk(_position, SliceBytes, out _slice);
         if (outcome == LogReadOutcome.Released)
-            throw new LogReleasedException(_position.Next, _store.FirstLsn);
+            throw new LogReleasedException(_position.Next, _store.Log.FirstAfter(_position));
         Invariant.Check(outcome == LogReadOutcome.Records && _slice != null, "a committed record can be read");
         _trusted = Lsn.Min(commit, _slice.Last);
         _range = 0;

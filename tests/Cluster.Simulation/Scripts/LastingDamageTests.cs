@@ -8,6 +8,7 @@ using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Slots;
+using Cluster.Storage.State;
 using Xunit;
 
 namespace Cluster.Simulation.Scripts;
@@ -55,7 +56,7 @@ public sealed class LastingDamageTests
     });
 
     [Fact]
-    public void A_follower_that_needs_records_from_its_leaders_damaged_segment_gets_them_from_the_next_leader() => Script.Run(script =>
+    public void A_follower_that_needs_records_from_its_leaders_damaged_segment_needs_no_resync() => Script.Run(script =>
     {
         var (leader, behind) = (script.Leader, script.Followers[0].Node);
         var range = LoseSegment(script, leader, retain: behind.Crash);
@@ -64,7 +65,7 @@ public sealed class LastingDamageTests
 
         Assert.InRange(behind.Find(script.Shard)!.Core!.Last.Next.Value, range.Extent.First.Value, range.Extent.Last.Value);
         script.Converge();
-        Assert.NotSame(leader, script.Leader);
+        Assert.Same(leader, script.Leader);
         Assert.Equal(0, script.World.Coverage.SnapshotsInstalled);
     });
 
@@ -80,12 +81,15 @@ public sealed class LastingDamageTests
         Assert.Same(leader, script.Leader);
         script.Until(() => script.World.Coverage.SnapshotsInstalled == 1);
         Assert.False(range.IsOver);
+        script.Converge();
+        AssertServesSlot(script, script.World.Nodes[^1].Find(script.Shard)!);
         script.Ask(new DropSlot(SlotHolder.Name));
     });
 
     [Fact]
     public void A_snapshot_that_cannot_be_read_is_asked_for_again_only_after_a_pause() => Script.Run(WithSpare, script =>
     {
+        script.World.Network.Drops = static packet => packet.Kind == PeerItemKind.Repair;
         LoseSegment(script, script.Leader, retain: () => CreateSlot(script));
         script.Order(CommandKind.AddVoter, script.World.Nodes[^1]);
         script.Until(() => script.World.Coverage.SnapshotsBegun > 0);
@@ -93,17 +97,20 @@ public sealed class LastingDamageTests
         script.Pass(10 * (long)BackOff.First.TotalMicroseconds);
 
         Assert.InRange(script.World.Coverage.SnapshotsBegun, 2, 11);
+        script.World.Network.Drops = null;
         script.Until(() => script.World.Coverage.SnapshotsInstalled == 1);
         script.Ask(new DropSlot(SlotHolder.Name));
     });
 
     [Fact]
-    public void A_replica_that_cannot_repair_a_segment_keeps_it_for_a_slot_while_others_have_its_records() => Script.Run(script =>
+    public void A_replica_that_cannot_repair_a_segment_serves_a_slot_with_the_records_of_the_others() => Script.Run(script =>
     {
-        var range = LoseSegment(script, script.Followers[0], retain: () => CreateSlot(script));
+        var follower = script.Followers[0];
+        var range = LoseSegment(script, follower, retain: () => CreateSlot(script));
 
         script.Pass(30_000_000);
 
+        AssertServesSlot(script, follower);
         Assert.False(range.IsOver);
         script.Ask(new DropSlot(SlotHolder.Name));
         script.Until(() => range.IsOver);
@@ -128,6 +135,56 @@ public sealed class LastingDamageTests
 
         script.Until(() => !leader.Node.Disk.Files.FileExists(range.File.Path));
     });
+
+    [Fact]
+    public void A_replica_that_must_truncate_its_log_behind_a_damaged_batch_comes_back() => Script.Run(script =>
+    {
+        var (world, old) = (script.World, script.Leader);
+        script.Write();
+        script.Converge();
+        world.Network.Drops = packet => packet.From == old.Node || packet.To == old.Node;
+        var before = old.Core!.Last;
+        // These records never commit, and seal the segment, which an opening then does not read.
+        for (int i = 0; i < 50; i++)
+            script.SendWrite(old.Node, bytes: 3000, world.Clients.NewKey(0, KeyWorkload.Register));
+        script.Until(() => script.Shard.Leader is { Core.CanAppend: true } next && next != old && old.Core!.Flushed > before);
+        StoredBatch.Of(old, before).Zero(world);
+        world.Network.Drops = packet => packet.Kind == PeerItemKind.Repair && old.Core is not null;
+
+        script.Until(() => PrivateState.IsLost(old.Host));
+        script.Converge();
+    });
+
+    [Fact]
+    public void A_replica_with_an_unreadable_sector_in_its_manifest_is_copied_from_its_leader() => Script.Run(script =>
+    {
+        script.ReleaseLog(script.Replicas);
+        var node = script.Followers[0].Node;
+        Script.Crash(node, losesPower: false);
+        node.Disk.Files.BadSector = ($"{SimulatedDisk.FolderOf(script.Shard)}/{ShardManifestFile.FileName}", 0);
+
+        node.Start();
+
+        script.Pass(10_000_000);
+        Assert.Equal(0, script.World.Coverage.DamagedFoldersGivenUp);
+        script.Until(() => script.World.Coverage.DamagedFoldersGivenUp == 1);
+        node.Disk.Files.BadSector = null; // It stays with the old folder.
+        script.Converge();
+    });
+
+    private static void AssertServesSlot(Script script, SimulatedReplica replica)
+    {
+        var store = replica.Local.Store;
+        for (var (after, end) = (store.ReplicationSlots.Committed.Find(SlotHolder.Name)!.Restart - 1, store.CommitLsn); after < end;)
+        {
+            CommittedRecords? reply = null;
+            replica.Ask(new ReadRecords(after, 4096), answer => reply = (CommittedRecords)answer);
+            script.Until(() => reply is not null);
+            using var records = reply!;
+            Assert.Equal(ReadVerdict.Done, records.Verdict);
+            after = records.Last;
+        }
+    }
 
     private static void CreateSlot(Script script) => script.Ask(new CreateSlot(SlotHolder.Name, ReplicationSlotKind.Archiver, Lsn.None));
 

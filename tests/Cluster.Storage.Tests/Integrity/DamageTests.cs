@@ -3,7 +3,6 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
-using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport;
 using Xunit;
@@ -288,54 +287,6 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void A_slot_retains_a_damaged_segment_until_all_replicas_have_been_asked_in_vain()
-    {
-        using var replica = new DamagedReplica(1);
-        replica.Store.AppendSlots(new Term(1), 1, [SlotOperation.CreateReplica(Guid.NewGuid(), 1, Lsn.First)]);
-        for (var i = 0; i < 400; i++)
-            replica.Write("key", ValueOf(i));
-        replica.Run(seconds: 1);
-        replica.Destroy(ValueOf(20), Segment);
-        replica.Run(seconds: 11);
-        replica.SalvageFrom();
-        replica.Tend();
-        replica.Tend();
-        Assert.Equal(Lsn.First, replica.Store.FirstLsn);
-
-        replica.Damage.Ranges[0].AllHaveAnswered = true;
-        replica.Tend();
-        replica.Tend();
-
-        replica.AssertWhole();
-    }
-
-    [Theory]
-    [InlineData(ReplicationSlotKind.Consumer)]
-    [InlineData(ReplicationSlotKind.Archiver)]
-    public void A_reader_that_is_behind_keeps_the_intact_segments_before_a_damaged_one(ReplicationSlotKind kind)
-    {
-        using var replica = new DamagedReplica(1);
-        replica.Store.AppendSlots(new Term(1), 1, [SlotOperation.Create("reader", kind, restart: Lsn.First)]);
-        for (var i = 0; i < 1200; i++)
-            replica.Write("key", ValueOf(i));
-        replica.Run(seconds: 1);
-        replica.Destroy(ValueOf(800), Segment);
-        replica.Run(seconds: 11);
-        replica.SalvageFrom();
-        replica.Damage.Ranges[0].AllHaveAnswered = true;
-        replica.Tend();
-        replica.Tend();
-        Assert.Equal(Lsn.First, replica.Store.FirstLsn);
-
-        var (slot, read) = (replica.Store.ReplicationSlots.Committed.Find("reader")!, replica.Damage.Ranges[0].Extent.First - 1);
-        replica.Store.AppendSlots(new Term(1), 1, [SlotOperation.Advance(slot, read.Next, new SlotProgress(read, read, read), 1)]);
-        replica.Tend();
-        replica.Tend();
-
-        replica.AssertWhole();
-    }
-
-    [Fact]
     public void A_merge_that_meets_damage_goes_on_after_the_repair()
     {
         using DamagedReplica a = Filled(1, Segment), b = Filled(2, Segment);
@@ -413,6 +364,22 @@ public sealed class DamageTests
 
         Assert.Equal(before, Array.ConvertAll(paths, path => replica.Files.ReadAll(path)[30]));
         Assert.Equal(paths.Length, replica.Damage.Found);
+    }
+
+    [Theory]
+    [InlineData(Segment)]
+    [InlineData(Data)]
+    public void The_scrub_reports_a_deleted_file(string suffix)
+    {
+        using var replica = Filled(1, suffix);
+        replica.Run(seconds: 11);
+        Assert.Empty(replica.Events.ScrubFailures);
+        var path = replica.PathsOf(suffix)[0];
+        replica.Files.Delete(path);
+
+        replica.Run(seconds: 11);
+
+        Assert.Contains($"find {path}: it does not exist", replica.Events.ScrubFailures);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
+using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -14,7 +15,8 @@ internal sealed class DamagedReplica : ILogListener, IDisposable
 {
     public const string Folder = "/shard";
 
-    private static readonly Term Term = new(1);
+    public static readonly Guid ClusterId = new(1, 0, 0, new byte[8]);
+    public static readonly Term Term = new(1);
 
     private readonly ManualTimeProvider _time = new();
     private readonly ManualScheduler _scheduler;
@@ -35,6 +37,7 @@ internal sealed class DamagedReplica : ILogListener, IDisposable
             RandomId = () => (ulong)_random.NextInt64(),
             BootId = Guid.Empty,
             Scrub = Scrub,
+            Events = Events,
         };
         NodeStateFile.Open("/", environment, Guid.NewGuid());
         _options = new ShardStoreOptions
@@ -43,7 +46,7 @@ internal sealed class DamagedReplica : ILogListener, IDisposable
             {
                 Folder = Folder,
                 Shard = 0,
-                ClusterId = new Guid(1, 0, 0, new byte[8]),
+                ClusterId = ClusterId,
                 Environment = environment,
                 Listener = this,
                 SegmentBytes = (32 + (seed % 5)) << 10,
@@ -58,11 +61,15 @@ internal sealed class DamagedReplica : ILogListener, IDisposable
 
     public Scrub Scrub { get; }
 
+    public LogBench.RecordingEvents Events { get; } = new();
+
     public ShardStore Store => _store!;
 
     public bool IsOpen => _store is not null;
 
     public DamageList Damage => _options.Log.Damage;
+
+    public StorageEnvironment Environment => _options.Log.Environment;
 
     public FileRepair Repair => _store?.Repair ?? (FileRepair)_closed!;
 

@@ -223,6 +223,10 @@ internal sealed class LogBench : ILogListener, IRecordReplay
 
     internal sealed class RecordingEvents : IStorageEvents
     {
+        public List<string> ScrubFailures { get; } = [];
+
+        public void ScrubFailed(string path, Exception cause) => ScrubFailures.Add(cause.Message);
+
         public List<Lsn> TornFrom { get; } = [];
 
         public List<string> Tails { get; } = [];

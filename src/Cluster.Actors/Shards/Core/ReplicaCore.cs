@@ -170,8 +170,8 @@ public sealed partial class ReplicaCore
     /// <summary>The log no longer holds records before <paramref name="first"/>.</summary>
     public void Released(Lsn first)
     {
-        Invariant.Check(first >= _first && first <= _commit.Next, "only committed records are released");
-        _first = first;
+        Invariant.Check(first <= _commit.Next, "only committed records are released");
+        _first = Lsn.Max(_first, first); // A lost record ends the log before its segments are released.
     }
 
     /// <summary>An append, sync or save has failed. A leader resigns, and the replica stops until it is reopened.</summary>

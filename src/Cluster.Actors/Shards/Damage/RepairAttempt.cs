@@ -4,14 +4,16 @@ using Cluster.Storage.Integrity;
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// One attempt to repair a damaged range. It tries this replica's own means, then the other replicas' copies of the range, and then their
-/// live values. It tries again with every answer, so a dead replica delays only a repair that the others cannot make.
+/// One attempt to repair a damaged range. It tries this replica's own means, the other replicas' copies of the range, their live values,
+/// and last the archive. It tries again with every answer, so a dead replica delays only a repair that the others cannot make.
 /// </summary>
 /// <param name="failures">Of earlier attempts. Each doubles the patience, so that an answer gets through a slow link in the end.</param>
 internal sealed class RepairAttempt(
-    DamagedRange range, int failures, FileRepair files, Guid[] peers, RepairWork work, Action<Guid, IShardMessage> send)
+    DamagedRange range, int failures, FileRepair files, Guid[] peers, RepairWork work, Action<Guid, IShardMessage> send,
+    Func<SortedSet<Lsn>?, TimeSpan, Task<RepairAnswer>>? askArchive)
 {
     private const long PatienceMicros = 2_000_000;
+    private const int ArchivePatienceSeconds = 10;
     private const int DoublingsMax = 6;
 
     /// <summary>A query is sent this often before its replica is given up.</summary>
@@ -27,14 +29,17 @@ internal sealed class RepairAttempt(
     private bool _hasAskedForValues;
     private bool _hasSalvaged;
     private bool _isWorking;
+    private Task<RepairAnswer>? _download;
+
+    /// <summary>Downloads cost money, so ever fewer of the attempts make one.</summary>
+    private bool _wantsArchive = askArchive is not null && range.Extent.Kind != ExtentKind.Frame && (failures == 0 || int.IsPow2(failures));
 
     public DamagedRange Range => range;
 
     /// <summary>Some replica has not answered.</summary>
     public bool HasTimedOut => _asked.Count > 0;
 
-    /// <summary>From which record on another replica has the rest of the range.</summary>
-    public Lsn? HeldFrom { get; private set; }
+    public string? ArchiveFailure { get; private set; }
 
     public void Receive(Guid from, RepairAnswer answer)
     {
@@ -49,7 +54,7 @@ internal sealed class RepairAttempt(
         int copies = _answers.Count(static answer => answer.Query.Kind != RepairQueryKind.LiveValues);
         if (copies > _triedWith)
         {
-            if (TryRun(Mend)) _triedWith = copies;
+            if (TryRun(answers => files.Mend(range, answers))) _triedWith = copies;
             return true;
         }
 
@@ -65,15 +70,25 @@ internal sealed class RepairAttempt(
         // Live values count once this replica has committed as much as their sender.
         int early = _answers.Count(answer => answer.CommitAfter > commit), usable = _answers.Count - copies - early;
         bool goesOn = _asked.Count + early > 0 && _sendings <= Sendings;
-        if (files is not StoreRepair store || (usable == _salvagedWith && (goesOn || _hasSalvaged))) return goesOn;
+        if (files is not StoreRepair store || (usable == _salvagedWith && (goesOn || _hasSalvaged))) return goesOn || AwaitsArchive();
         if (TryRun(answers => store.Salvage(range, answers))) (_salvagedWith, _hasSalvaged) = (usable, true);
         return true;
     }
 
-    private void Mend(RepairAnswer[] answers)
+    private bool AwaitsArchive()
     {
-        HeldFrom = FileRepair.HeldFrom(range, answers);
-        files.Mend(range, answers);
+        if (_wantsArchive)
+        {
+            var patience = TimeSpan.FromSeconds(ArchivePatienceSeconds << Math.Min(failures, DoublingsMax));
+            _wantsArchive = !TryRun(_ => _download = askArchive!(FileRepair.Lacking(range), patience));
+            return true;
+        }
+
+        if (_download is not { IsCompleted: true } done) return _download is not null;
+        _download = null;
+        if (done.IsCompletedSuccessfully) _answers.Add(done.Result);
+        else ArchiveFailure = done.Exception?.GetBaseException().Message ?? "it has not answered in time";
+        return true;
     }
 
     private bool TryRun(Action<RepairAnswer[]> step)

@@ -63,6 +63,8 @@ internal sealed class RepairSchedule(DamageList damage, IShardJournal journal, F
     {
         var range = attempt.Range;
         var (count, _, reported) = _failures[range];
+        if (attempt.ArchiveFailure is { } cause)
+            journal.Warning("the archive cannot be read for the repair of {Range}: {Cause}", range.ToString(), cause);
         const string Template = "no {Asked} has an intact copy of {Range}. {Outlook}";
         string outlook = range.IsSalvaged
             ? "All its live values are safe, and a merge will replace the file"
@@ -72,7 +74,7 @@ internal sealed class RepairSchedule(DamageList damage, IShardJournal journal, F
         if (text != reported && range.IsSalvaged) journal.Info(Template, fields);
         else if (text != reported) journal.Error(null, Template, fields);
         _failures[range] = (count + 1, now + (PauseMicros << Math.Min(count, DoublingsMax)), text);
-        (range.IsAwaited, range.AllHaveAnswered, range.HeldFrom) = (false, !attempt.HasTimedOut, attempt.HeldFrom);
+        (range.IsAwaited, range.AllHaveAnswered) = (false, !attempt.HasTimedOut);
         damage.GiveUp(range);
     }
 }

@@ -43,8 +43,10 @@ internal sealed class ReplicaRepair
         _wasUnreadable = loss is StorageFailedException;
         _work = new RepairWork(services.Workers, local, mailbox, journal);
         _source = new RepairSource(_files, _work, Send);
-        _schedule = new RepairSchedule(local.Damage, journal, (range, failures) =>
-            new RepairAttempt(range, failures, _files, [.. replicas().Concat(_heard).Except([services.NodeId])], _work, Send));
+        _schedule = new RepairSchedule(local.Damage, journal, (range, failures) => new RepairAttempt(
+            range, failures, _files, [.. replicas().Concat(_heard).Except([services.NodeId])], _work, Send,
+            services.Archiver is not { } archive ? null : (lacking, patience) =>
+                Task.Run(() => archive.AnswerAsync(local.Shard, FileRepair.QueryFor(range), lacking, patience)).WaitAsync(patience)));
     }
 
     /// <summary>It needs every tick.</summary>
@@ -69,7 +71,7 @@ internal sealed class ReplicaRepair
             _schedule.Restart();
         }
 
-        return HasTriedAll && !DeservesOpening && !FindsNoCause && !(now - _source.AskedAt < NeededMicros);
+        return HasTriedAll && !DeservesOpening && !(now - _source.AskedAt < NeededMicros);
     }
 
     /// <summary>Sees every message of the host.</summary>

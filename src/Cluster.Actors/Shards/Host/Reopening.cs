@@ -21,6 +21,23 @@ internal abstract record Reopening
     /// <summary>After a disk failure. The log is read again, and data that may be only in the page cache is rewritten (S2).</summary>
     public sealed record AsItIs : Reopening;
 
+    /// <summary>
+    /// The replica opens, but fails at this damage before a repair can end. So its opening fails too, as at a read error: the folder is
+    /// repaired while it is closed, or else resynced, and opened again if the file turns out to be intact.
+    /// </summary>
+    public sealed record Examine(string Path, Exception Cause) : Reopening
+    {
+        public override void Prepare(LocalShard shard) => throw new StorageFailedException(StorageFailure.Io, "read", Path, inner: Cause);
+    }
+
+    public static Reopening After(Exception failure) => failure switch
+    {
+        WalCorruptException damage => new Examine(damage.Path, damage),
+        StorageFailedException { Failure: StorageFailure.Io, Operation: "read" } read => new Examine(read.Path, read),
+        { InnerException: { } cause } => After(cause),
+        _ => new AsItIs(),
+    };
+
     /// <summary>Damage that has prevented the opening was repaired.</summary>
     public sealed record Mended : Reopening;
 

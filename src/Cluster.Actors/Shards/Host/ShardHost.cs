@@ -16,7 +16,7 @@ namespace Cluster.Actors.Shards;
 /// Running     used by the replica           Reopening after a storage failure, a snapshot or a removal; Fenced after a bug
 /// Reopening   waiting to be closed          Opening, after a back-off and when no operation is in progress
 /// Lost        missing or damaged            Reopening after a repair, or else when a leader on another node is heard
-/// Fenced      in an unknown state           none: the next host reopens the store
+/// Fenced      in an unknown state           Opening or Vacant, after the same back-off
 /// </code>
 /// The caller makes one call at a time. Nothing here blocks: the results of disk work come back through the mailbox.
 /// </summary>
@@ -28,6 +28,9 @@ internal sealed class ShardHost
 
     /// <summary>A replica that has run for this long resets the back-off.</summary>
     private const long HealthyMicros = 120_000_000;
+
+    /// <summary>A read error that has ended this many openings in a row counts as damage, even if no extent shows it.</summary>
+    private const int FailedOpeningsMax = 5;
 
     private readonly ShardServices _services;
     private readonly LocalShard _local;
@@ -48,6 +51,8 @@ internal sealed class ShardHost
     private long _nextAttemptAt;
     private long _reopenDelay = ReopenMicrosMin;
     private long _startedAt;
+    private long _lostAt;
+    private int _failedOpenings;
     private bool _gaveUp;
 
     public ShardHost(ShardServices services, LocalShard local, IShardMailbox mailbox, IShardJournal journal)
@@ -71,11 +76,14 @@ internal sealed class ShardHost
     /// <summary>Null while no replica runs.</summary>
     public ReplicaCore? Core => _replica?.Core;
 
-    /// <summary>The exception that fenced this host.</summary>
+    /// <summary>The exception that fenced this host, until it reopens the store.</summary>
     public Exception? Failure { get; private set; }
 
     /// <summary>When the next tick is due, in monotonic µs. 0 asks for a tick at every interval.</summary>
     public long DueAt { get => _ticks!.DueAt; private set => _ticks!.DueAt = value; }
+
+    /// <summary>A lasting read error leaves a leader some time to replace the replica. Without one, the openings go on.</summary>
+    private bool DeservesRetry => _repair!.FindsNoCause && (_failedOpenings < FailedOpeningsMax || _clock.Now - _lostAt > ReopenMicrosMax);
 
     public void Start()
     {
@@ -115,7 +123,7 @@ internal sealed class ShardHost
         {
             // An append met the failed log before the log's own notice arrived.
             _journal.Error(e, "storage has failed; this replica stops and will be reopened");
-            Reopen(new Reopening.AsItIs());
+            Reopen(Reopening.After(e));
         }
         catch (Exception e)
         {
@@ -185,7 +193,7 @@ internal sealed class ShardHost
                 _proxy.Sender.Tick(now);
                 ContinuePhase(now);
                 break;
-            case Opened opened when _phase == Phase.Opening:
+            case Opened opened when _phase == Phase.Opening && !_local.IsOpening:
                 OnOpened(opened.Error);
                 break;
             case ShardInbound inbound:
@@ -234,7 +242,7 @@ internal sealed class ShardHost
                 AnswerRollCall(from, call);
                 break;
             case LeaderNotice { Resigned: false } or RollCallMessage { Kind: RollCallKind.GiveUp }
-                when _phase == Phase.Lost && _repair!.MayGiveUp(from, now):
+                when _phase == Phase.Lost && _repair!.MayGiveUp(from, now) && !DeservesRetry:
                 _gaveUp = true;
                 _journal.Error(_loss, "its data is lost or damaged: this replica comes back empty and under a new incarnation, "
                     + "with a copy from the shard's leader");
@@ -273,10 +281,18 @@ internal sealed class ShardHost
     {
         if (_phase == Phase.Attaching) TryStartReplica();
         else if (_phase == Phase.Lost && _repair!.DeservesOpening) Reopen(new Reopening.Mended());
-        else if (_phase == Phase.Lost && _repair!.FindsNoCause) Reopen(new Reopening.AsItIs());
+        else if (_phase == Phase.Lost && DeservesRetry) Reopen(new Reopening.AsItIs());
         else if (_phase == Phase.Lost && now >= _nextAttemptAt) ReportLoss(now);
         else if (_phase == Phase.Reopening && now >= _nextAttemptAt && _local.IsQuiet) // Reopening.O1
             AwaitOpening(_local.ReopenAsync(_reopening!));
+        else if (_phase == Phase.Fenced && now >= _nextAttemptAt && _local.IsQuiet && !_local.IsOpening) EndFence();
+    }
+
+    /// <summary>Nothing of the failed replica's memory is used again. Its log, term and vote are read as after a restart.</summary>
+    private void EndFence()
+    {
+        (Failure, _gaveUp, _cell.State) = (null, false, _local.IsVacant ? ShardState.Recovering : _cell.State);
+        AwaitOpening(_local.IsVacant ? Task.CompletedTask : _local.ReopenAsync(new Reopening.AsItIs()));
     }
 
     private void AwaitOpening(Task opening)
@@ -336,7 +352,7 @@ internal sealed class ShardHost
             return;
         }
 
-        (_phase, _startedAt, _gaveUp) = (Phase.Running, _clock.Now, false);
+        (_phase, _startedAt, _gaveUp, _failedOpenings) = (Phase.Running, _clock.Now, false, 0);
         BeginRepair(loss: null);
         _replica = new ShardReplica(_services, _local, _proxy, Meta, _mailbox, _journal);
         var store = _local.Store;
@@ -354,7 +370,8 @@ internal sealed class ShardHost
     /// </summary>
     private void AwaitLeader(Exception loss)
     {
-        (_loss, _nextAttemptAt) = (loss, 0);
+        (_loss, _lostAt, _nextAttemptAt) = (loss, _clock.Now, 0);
+        _failedOpenings = loss is StorageFailedException ? _failedOpenings + 1 : 0;
         BeginRepair(loss);
         _journal.Error(loss, "has stopped: its data is missing or damaged. It is repaired or copied from the other replicas. "
             + "If there are none, stop the node and bring the folder back, or check it with {Command}", _local.Options.Command("verify"));
@@ -377,14 +394,18 @@ internal sealed class ShardHost
 
     private void Reopen(Reopening reopening)
     {
-        bool hasFailed = reopening is Reopening.AsItIs;
+        bool hasFailed = reopening is Reopening.AsItIs or Reopening.Examine;
         if (hasFailed && _replica is not null) _local.Suspect();
         CloseReplica();
         (_reopening, _nextAttemptAt) = (reopening, _clock.Now);
         Enter(Phase.Reopening, hasFailed ? ShardState.Fenced : ShardState.Recovering);
-        if (!hasFailed) return;
+        if (hasFailed) Pause();
+    }
+
+    private void Pause()
+    {
         if (_startedAt != 0 && _clock.Now - _startedAt > HealthyMicros) _reopenDelay = ReopenMicrosMin;
-        _nextAttemptAt += _reopenDelay;
+        (_nextAttemptAt, _startedAt) = (_clock.Now + _reopenDelay, 0);
         _journal.Info("reopening in {Seconds} s", _reopenDelay / 1_000_000);
         _reopenDelay = Math.Min(2 * _reopenDelay, ReopenMicrosMax);
     }
@@ -398,13 +419,14 @@ internal sealed class ShardHost
         }
 
         Failure = cause;
-        _journal.Error(cause, "has failed: this replica is fenced until the node restarts. Other replicas serve the shard. "
-            + "To check its files, stop the node and run {Command}", _local.Options.Command("verify"));
+        _journal.Error(cause, "has failed: this replica is fenced until it is reopened. Other replicas serve the shard. "
+            + "If that recurs, stop the node and run {Command}", _local.Options.Command("verify"));
         bool wasRunning = _replica is not null;
         if (wasRunning) _local.Suspect();
         CloseReplica();
         if (wasRunning) Attempt(_proxy.Sender.CompleteAll);
         Enter(Phase.Fenced, ShardState.Fenced);
+        Pause();
     }
 
     private void Enter(Phase phase, ShardState shown)

@@ -2,6 +2,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
@@ -61,6 +62,9 @@ public sealed record ShardServices
 
     /// <summary>Whether some node may be at level 8 already, although this one has not learned that (M9). Thread-safe.</summary>
     internal Func<bool> ExpectsLevel8 { get; init; } = static () => true;
+
+    /// <summary>Repairs ask it for what no replica has. Null without an archive.</summary>
+    internal NodeArchiver? Archiver { get; init; }
 
     /// <summary>Seeds of election timeouts. Thread-safe.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue));

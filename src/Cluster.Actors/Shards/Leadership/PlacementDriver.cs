@@ -9,7 +9,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Moves the shard towards its placement, one <see cref="PlacementStep"/> at a time, while this replica leads.
 /// The steps depend only on the newest configuration, so the next leader continues where this one stopped.
-/// It also moves leadership off a node that is leaving, has a full or damaged disk, or has a higher penalty than another voter.
+/// It also moves leadership off a node that is leaving, has a full disk, or has a higher penalty than another voter.
 /// </summary>
 internal sealed class PlacementDriver(
     ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, LeadershipThrottle throttle)
@@ -40,9 +40,7 @@ internal sealed class PlacementDriver(
 
     public long DueAt { get; private set; } = long.MaxValue;
 
-    private bool IsDamaged => context.Cell.Damage is { HoldsUpSlots: true, Ranges.Count: > 0 };
-
-    private bool IsUnfit => context.Cell.IsDiskFull || IsDamaged || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
+    private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
 
     public void Changed(ShardPlacement placement, long now)
     {
@@ -77,7 +75,6 @@ internal sealed class PlacementDriver(
     /// <summary>Returns true if the disk has become full or has room again.</summary>
     public bool WatchDisk(long now)
     {
-        if (IsDamaged) DueAt = Math.Min(DueAt, now + RetryMicros);
         bool isFull = context.Store.Log.Shortage is not null;
         if (isFull == context.Cell.IsDiskFull) return false;
         (context.Cell.IsDiskFull, DueAt) = (isFull, now);
@@ -176,7 +173,6 @@ internal sealed class PlacementDriver(
         }
 
         string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written"
-            : IsDamaged ? "records that slots need are damaged here"
             : transfer.Leaving.Contains(context.Self) ? "this node is leaving"
             : "not every node can connect to this one";
         if (!TryTransfer(target, now))
@@ -230,10 +226,7 @@ internal sealed class PlacementDriver(
     private bool CanRelieve(Guid voter) =>
         voter != context.Self && !registry.IsDiskFull(voter) && (_nodes.IsEmpty || _nodes.Contains(voter));
 
-    private bool IsFitter(Guid voter) => CanRelieve(voter) && (context.Cell.IsDiskFull || HasLowerPenalty(voter) || IsPastDamage(voter));
-
-    private bool IsPastDamage(Guid voter) => IsDamaged && Enumerable.Range(0, _core.MemberCount).Select(_core.MemberAt)
-        .Any(member => member.Member.Node == voter && context.Cell.Damage.Ranges.All(range => member.Durable >= range.Extent.Last));
+    private bool IsFitter(Guid voter) => CanRelieve(voter) && (context.Cell.IsDiskFull || HasLowerPenalty(voter));
 
     private bool HasLowerPenalty(Guid voter) => transfer.PenaltyOf(voter) < transfer.PenaltyOf(context.Self);
 

@@ -486,7 +486,7 @@ internal sealed class ShardReplica
     {
         _context.Journal.Error(cause, "{Cause}; this replica stops and will be reopened", what);
         _leadership.Fence();
-        _leaving ??= new Reopening.AsItIs();
+        _leaving ??= Reopening.After(cause);
         _parts.Parking.Unpark(now);
         Core.StorageFailed(now);
     }

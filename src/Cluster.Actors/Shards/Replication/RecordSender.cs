@@ -48,7 +48,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         if (read.Failure is { } failure)
             context.Journal.Error(failure, "reading the log after LSN {Lsn} for a replica has failed", read.Answer.After.Value);
         else if (read.Outcome == LogReadOutcome.Records) SendRecords(read.To, read.Answer, read.Slice!, read.MaxBytes, now);
-        else if (read.Outcome == LogReadOutcome.Released) _core.Released(_store.FirstLsn);
+        else if (read.Outcome == LogReadOutcome.Released) _core.Released(_store.Log.FirstAfter(read.Answer.After));
     }
 
     public void Tick(long now)

@@ -47,16 +47,34 @@ internal static class BatchRebuild
         return digest == image.Extent.DigestAfter ? bytes : null;
     }
 
-    public static ReadOnlyMemory<byte>[]? ChooseRecords(ExtentImage image, IEnumerable<Copy> others)
+    /// <summary>The most records that lead to the extent's last digest: from its own start, or else from one of the others'.</summary>
+    public static (ReadOnlyMemory<byte>[] Records, ulong DigestBefore)? ChooseRecords(ExtentImage image, IReadOnlyList<Copy> others)
     {
         var extent = image.Extent;
         if (extent.Last - extent.First > image.Bytes.Length / RecordFormat.HeaderBytes)
             return null;
         var copies = others.Concat(Records(image).Select(static own => own.Record)).ToLookup(static copy => copy.Lsn);
-        return CopyChoice.Find(
-            Enumerable.Range(0, (int)(extent.Last - extent.First) + 1).Select(i => copies[extent.First + i]),
-            records => records.Aggregate(extent.DigestBefore, static (digest, record) => XxHash64.Compute(record.Span, digest))
-                == extent.DigestAfter);
+        var starts = Copy.StartsIn(others).Where(start => start.First > extent.First && start.First <= extent.Last).Distinct();
+        foreach (var (first, before) in starts.OrderBy(static start => start.First).Prepend((extent.First, extent.DigestBefore)))
+        {
+            var chosen = CopyChoice.Find(
+                Enumerable.Range(0, (int)(extent.Last - first) + 1).Select(i => copies[first + i]),
+                all => all.Aggregate(before, static (digest, record) => XxHash64.Compute(record.Span, digest)) == extent.DigestAfter);
+            if (chosen is not null)
+                return (chosen, before);
+        }
+
+        return null;
+    }
+
+    public static BorrowedRecords Borrow(Extent extent, ulong segmentId, ReadOnlyMemory<byte>[] records, ulong digestBefore)
+    {
+        var (batch, first) = (new byte[BatchHeader.Bytes + records.Sum(static record => record.Length)], extent.Last.Next - records.Length);
+        for (int i = 0, at = BatchHeader.Bytes; i < records.Length; at += records[i++].Length)
+            records[i].CopyTo(batch.AsMemory(at));
+        new BatchHeader { Length = batch.Length, SegmentId = segmentId, First = first, Count = records.Length, Digest = extent.DigestAfter }
+            .Write(batch);
+        return new BorrowedRecords(first, digestBefore, batch);
     }
 
     /// <summary>

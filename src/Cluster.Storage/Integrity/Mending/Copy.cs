@@ -20,6 +20,18 @@ internal readonly record struct Copy(Lsn Lsn, ReadOnlyMemory<byte> Bytes, bool I
         return new Copy(lsn, bytes, isVerified);
     }
 
+    /// <summary>The rolling digest before an extent's first record. Its LSN is negated, so no build takes it for a record.</summary>
+    public static Copy OfStart(Extent extent)
+    {
+        var bytes = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, extent.DigestBefore);
+        return new Copy(new Lsn(-extent.First.Value), bytes, true);
+    }
+
+    public static IEnumerable<(Lsn First, ulong DigestBefore)> StartsIn(IEnumerable<Copy> copies) =>
+        copies.Where(static copy => copy is { Lsn.Value: < 0, Bytes.Length: sizeof(ulong) })
+            .Select(static copy => (new Lsn(-copy.Lsn.Value), BinaryPrimitives.ReadUInt64LittleEndian(copy.Bytes.Span)));
+
     public static IEnumerable<Copy> ReadAll(ReadOnlyMemory<byte> copies)
     {
         while (copies.Length >= HeadBytes)

@@ -23,16 +23,12 @@ internal abstract class FileRepair
         range.Extent.Last,
         (int)Math.Min(int.MaxValue, (2L * range.Bytes) + SurplusBytes));
 
-    /// <summary>The first record from which one of the answers has the rest of the range intact. Null if none has its last.</summary>
-    public static Lsn? HeldFrom(DamagedRange range, IEnumerable<RepairAnswer> answers) =>
-        answers.Where(static answer => answer.Query.Kind == RepairQueryKind.Records).Min(answer =>
-        {
-            var held = Copy.ReadAll(answer.Copies).Where(static copy => copy.IsVerified).Select(static copy => copy.Lsn).ToHashSet();
-            Lsn? from = null;
-            for (var lsn = range.Extent.Last; held.Contains(lsn); lsn -= 1)
-                from = lsn;
-            return from;
-        });
+    /// <summary>The records that wrote the unreadable values of a section. Null if any record of the range may be needed.</summary>
+    public static SortedSet<Lsn>? Lacking(DamagedRange range) =>
+        range.Extent.Kind == ExtentKind.Section && range.File.Load(range.Extent) is var image
+            && ExtentImage.HasValidIndex(image.Bytes.Span, out _)
+            ? [.. SectionRebuild.Operations(image).Where(static copy => !copy.IsVerified).Select(static copy => copy.Lsn)]
+            : null;
 
     public virtual RepairAnswer Answer(RepairQuery query)
     {
@@ -53,7 +49,7 @@ internal abstract class FileRepair
             .Concat(Copies(query, range.Extent));
         var bytes = range.Extent.Kind switch
         {
-            ExtentKind.Batches => BatchRebuild.TryCorrect(image) ?? RebuildBatches(range.File, image, copies),
+            ExtentKind.Batches => BatchRebuild.TryCorrect(image) ?? RebuildBatches(range, image, [.. copies]),
             ExtentKind.Section => SectionRebuild.TryRebuild(image, [.. copies]),
             _ => range.Extent.Head,
         };
@@ -93,6 +89,8 @@ internal abstract class FileRepair
                     : BatchRebuild.Records(image).SelectMany(found => wantsRecords ? [found.Record] : found.Record.Operations());
             }
 
+            if (wantsRecords)
+                yield return Copy.OfStart(extent);
             if (wantsRecords && extent.Damage is not null)
                 copies = copies.Concat(RecordsInMemory(extent.First, extent.Last));
             foreach (var copy in copies.Where(copy => copy.Lsn >= query.First && copy.Lsn <= query.Last))
@@ -103,9 +101,15 @@ internal abstract class FileRepair
         }
     }
 
-    private byte[]? RebuildBatches(CheckedFile segment, ExtentImage image, IEnumerable<Copy> copies)
+    private byte[]? RebuildBatches(DamagedRange range, ExtentImage image, IReadOnlyList<Copy> copies)
     {
-        if (BatchRebuild.ChooseRecords(image, copies) is not { } records || BatchRebuild.HeaderCount(image, records) is not { } headers)
+        if (BatchRebuild.ChooseRecords(image, copies) is not var (records, digestBefore))
+            return null;
+        var segment = range.File;
+        var rest = BatchRebuild.Borrow(image.Extent, segment.SegmentId, records, digestBefore);
+        if (rest.First < range.Rest.First)
+            range.Rest = rest;
+        if (rest.First > image.Extent.First || BatchRebuild.HeaderCount(image, records) is not { } headers)
             return null;
         var starts = image.Extent.BatchStarts;
         if (starts is null && (headers == 1 || headers == records.Length ? [] : FixedPuts(segment, image.Extent)) is { } puts)

@@ -103,6 +103,7 @@ internal sealed class ShardScrubber : IStorageParticipant
             yield return 0;
         }
 
+        Attempt(_options.Folder, () => CheckNames(parts));
         if (parts.State.Manifest is not null)
             parts.Merge?.UpdateSums();
         var manifest = Path.Combine(_options.Folder, ShardManifestFile.FileName);
@@ -115,6 +116,18 @@ internal sealed class ShardScrubber : IStorageParticipant
         parts.Log.MendState(Rewritten);
         foreach (var (path, rewriteIfDamaged) in _scrub.TakeNodeFiles())
             CheckSmall(path, rewriteIfDamaged);
+    }
+
+    /// <summary>Reads do not notice that an open file was deleted. A merge deletes only what a newer manifest does not need.</summary>
+    private void CheckNames(Parts parts)
+    {
+        var manifest = parts.State.Manifest;
+        var needed = parts.Log.Segments
+            .Where(segment => segment.IsSealed && segment.Last <= parts.Hints?.Done && !(segment.Last <= manifest?.MergedThrough))
+            .Select(static segment => segment.Path)
+            .Concat(manifest?.Files.Select(file => Path.Combine(_options.Folder, file.Name)) ?? []);
+        if (needed.FirstOrDefault(path => !_options.Environment.Files.FileExists(path)) is { } gone && manifest == parts.State.Manifest)
+            throw new StorageFailedException(StorageFailure.Missing, "find", gone);
     }
 
     private long CheckHint(Parts parts, Segment segment)

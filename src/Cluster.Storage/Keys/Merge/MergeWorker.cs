@@ -231,7 +231,7 @@ internal sealed class MergeWorker : IStorageParticipant
     }
 
     /// <summary>S10: respects both the owner's floor and the replication slots, on leaders and followers alike.</summary>
-    private Lsn Floor => Lsn.Min(Lsn.Max(new Lsn(Volatile.Read(ref _floor)), _damage.Floor), _damage.SlotFloor);
+    private Lsn Floor => Lsn.Min(Lsn.Max(new Lsn(Volatile.Read(ref _floor)), _damage.Floor), _state.Slots.Floor);
 
     /// <summary>The last record that may be merged and then released.</summary>
     private Lsn Limit => Lsn.Min(Lsn.Min(new Lsn(Volatile.Read(ref _commit)), _log.SyncedLsn), Floor - 1);

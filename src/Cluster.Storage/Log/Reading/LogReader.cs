@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Wire;
+using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Log;
 
@@ -46,7 +47,9 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         {
             if (segment.File is null || segment.Last < wanted)
                 return null;
-            return ReadSegment(segment, wanted, maxBytes);
+            return segment.Checked.IsDamaged && segment.Checked.Extents.All.FirstOrDefault(Holds) is { } extent
+                ? ReadExtent(segment, extent, wanted, maxBytes)
+                : ReadSegment(segment, segment.Seek(wanted), segment.WrittenBytes, wanted, maxBytes);
         }
         catch (WalCorruptException) when (segment.Last < wanted)
         {
@@ -61,6 +64,8 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         {
             segment.Release();
         }
+
+        bool Holds(Extent extent) => extent.Kind == ExtentKind.Batches && extent.First <= wanted && wanted <= extent.Last;
     }
 
     public bool TryReadFromBuffer(RecordLocation location, int offset, Span<byte> destination)
@@ -91,10 +96,24 @@ internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)
         }
     }
 
-    private static LogSlice ReadSegment(Segment segment, Lsn wanted, int maxBytes)
+    /// <summary>Touches no other extent, and in a damaged one no later batch. So damage stops only those who need its records.</summary>
+    private static LogSlice ReadExtent(Segment segment, Extent extent, Lsn wanted, int maxBytes)
     {
-        var entry = segment.Seek(wanted);
-        var end = segment.WrittenBytes;
+        if (extent.Damage?.Rest is not { } rest || wanted < rest.First)
+        {
+            var (start, end) = (new Segment.SeekEntry(extent.First, extent.Start, extent.DigestBefore), extent.End);
+            return ReadSegment(segment, start, Math.Min(end, segment.WrittenBytes), wanted, extent.Damage is null ? maxBytes : 1);
+        }
+
+        var bytes = LargeArrays.Rent(rest.Batch.Length);
+        rest.Batch.CopyTo(bytes, 0);
+        var slice = new LogSlice(bytes);
+        Take(segment, extent.Start, rest.Batch, slice, wanted, maxBytes, (rest.First, rest.DigestBefore));
+        return slice;
+    }
+
+    private static LogSlice ReadSegment(Segment segment, Segment.SeekEntry entry, long end, Lsn wanted, int maxBytes)
+    {
         var offset = entry.Offset;
         var digest = entry.DigestBefore;
 

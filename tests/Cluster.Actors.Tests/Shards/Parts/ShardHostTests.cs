@@ -88,6 +88,24 @@ public sealed class ShardHostTests : IDisposable, IBatchOwner
     }
 
     [Fact]
+    public void A_replica_that_a_bug_has_fenced_is_reopened_after_a_growing_pause_and_keeps_its_term()
+    {
+        _host.Receive(new ShardInbound(ManualNode.Second, new LeaderNotice { Term = new Term(7), SentAt = 1 }));
+        RunAll();
+        var state = _node.Local.LoadState();
+        foreach (int seconds in (int[])[1, 2, 4])
+        {
+            var store = _node.Local.Store;
+            _host.Receive(new ShardInbound(ManualNode.Second, null!));
+            Assert.NotNull(_host.Failure);
+            Assert.Equal(ShardState.Fenced, StateAfter(seconds - 0.25));
+            Assert.Equal(ShardState.CatchingUp, StateAfter(0.5));
+            Assert.NotSame(store, _node.Local.Store);
+            Assert.Equal((new Term(7), state), (_host.Core!.Term, _node.Local.LoadState()));
+        }
+    }
+
+    [Fact]
     public void A_store_that_failed_between_two_hosts_is_reopened_before_a_replica_runs()
     {
         _host.Stop();

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Numerics;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
@@ -170,6 +171,31 @@ public sealed class LastingDamageTests
         script.Until(() => script.World.Coverage.DamagedFoldersGivenUp == 1);
         node.Disk.Files.BadSector = null; // It stays with the old folder.
         script.Converge();
+    });
+
+    [Fact]
+    public void Records_that_an_older_build_sends_without_a_digest_do_not_count_as_lost() => Script.Run(script =>
+    {
+        var leader = script.Leader;
+        script.World.Network.Drops = packet =>
+        {
+            if (packet.Kind != PeerItemKind.Repair || PeerItem.Read(packet.Kind, packet.Body!) is not RepairReply { Answer: var answer })
+                return false;
+            var older = new ArrayBufferWriter<byte>();
+            foreach (var copy in Copy.ReadAll(answer.Copies).Where(static copy => copy.Lsn.Value >= 0))
+                copy.AddTo(older);
+            leader.Post(new ShardInbound(packet.From.Id, new RepairReply(answer with { Copies = older.WrittenMemory })));
+            return true;
+        };
+        var range = LoseSegment(script, leader, retain: () => CreateSlot(script));
+
+        script.Pass(10_000_000);
+
+        Assert.False(range.EndsLog);
+        script.World.Network.Drops = null;
+        script.Until(() => range.EndsLog);
+        AssertServesSlot(script, leader);
+        script.Ask(new DropSlot(SlotHolder.Name));
     });
 
     private static void AssertServesSlot(Script script, SimulatedReplica replica)

@@ -30,6 +30,7 @@ internal sealed class RepairAttempt(
     private bool _hasSalvaged;
     private bool _isWorking;
     private Task<RepairAnswer>? _download;
+    private RepairAnswer? _archived;
 
     /// <summary>Downloads cost money, so ever fewer of the attempts make one.</summary>
     private bool _wantsArchive = askArchive is not null && range.Extent.Kind != ExtentKind.Frame && (failures == 0 || int.IsPow2(failures));
@@ -39,7 +40,14 @@ internal sealed class RepairAttempt(
     /// <summary>Some replica has not answered.</summary>
     public bool HasTimedOut => _asked.Count > 0;
 
+    /// <summary>Records that an older build has are not lost, although they can be borrowed only after its upgrade.</summary>
+    public bool AwaitsUpgrade { get; private set; }
+
     public string? ArchiveFailure { get; private set; }
+
+    /// <summary>Whether a replica's log begins within the range, and it has not said with which digest (S31).</summary>
+    private static bool LacksStart(RepairAnswer answer) => answer.Query.Kind == RepairQueryKind.Records && !answer.Copies.IsEmpty
+        && Copy.ReadAll(answer.Copies).All(copy => copy.IsVerified && copy.Lsn > answer.Query.First);
 
     public void Receive(Guid from, RepairAnswer answer)
     {
@@ -54,7 +62,7 @@ internal sealed class RepairAttempt(
         int copies = _answers.Count(static answer => answer.Query.Kind != RepairQueryKind.LiveValues);
         if (copies > _triedWith)
         {
-            if (TryRun(answers => files.Mend(range, answers))) _triedWith = copies;
+            if (TryRun(Mend)) _triedWith = copies;
             return true;
         }
 
@@ -75,6 +83,12 @@ internal sealed class RepairAttempt(
         return true;
     }
 
+    private void Mend(RepairAnswer[] answers)
+    {
+        files.Mend(range, answers);
+        AwaitsUpgrade = answers.Any(answer => !ReferenceEquals(answer, _archived) && LacksStart(answer));
+    }
+
     private bool AwaitsArchive()
     {
         if (_wantsArchive)
@@ -86,7 +100,7 @@ internal sealed class RepairAttempt(
 
         if (_download is not { IsCompleted: true } done) return _download is not null;
         _download = null;
-        if (done.IsCompletedSuccessfully) _answers.Add(done.Result);
+        if (done.IsCompletedSuccessfully) _answers.Add(_archived = done.Result);
         else ArchiveFailure = done.Exception?.GetBaseException().Message ?? "it has not answered in time";
         return true;
     }

@@ -74,7 +74,7 @@ internal sealed class RepairSchedule(DamageList damage, IShardJournal journal, F
         if (text != reported && range.IsSalvaged) journal.Info(Template, fields);
         else if (text != reported) journal.Error(null, Template, fields);
         _failures[range] = (count + 1, now + (PauseMicros << Math.Min(count, DoublingsMax)), text);
-        (range.IsAwaited, range.AllHaveAnswered) = (false, !attempt.HasTimedOut);
+        (range.IsAwaited, range.AllHaveAnswered) = (false, !attempt.HasTimedOut && !attempt.AwaitsUpgrade);
         damage.GiveUp(range);
     }
 }

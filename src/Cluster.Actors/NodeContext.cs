@@ -72,7 +72,7 @@ public sealed class NodeContext
     /// <inheritdoc cref="TopologyFreshness"/>
     internal bool IsTopologyCurrent { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    internal ReplicaWatch Replicas { get; } = new();
+    internal ReplicaWatch Replicas => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(Membership.LinkHeartbeat));
 
     /// <inheritdoc cref="LeaderPenalties.Cut"/>
     internal ImmutableArray<Guid> CutLinks { get; set; } = [];

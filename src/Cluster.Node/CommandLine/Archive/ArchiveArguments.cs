@@ -54,7 +54,8 @@ internal sealed class ArchiveArguments
     /// <summary>Runs a restore action. Unless a generation is given, it uses the one that was current at the target time.</summary>
     public Task<int> RestoreAsync(
         ParseResult parsed, RestoreRequest request, string interrupted, CancellationToken cancellation,
-        Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(parsed, interrupted, false, cancellation, async (archive, token) =>
+        Func<OpenArchive, CancellationToken, Task<int>> action) => RunAsync(
+        parsed, interrupted, mayBeSeveral: false, cancellation, async (archive, token) =>
     {
         var root = request.Time is { } time
             ? await RestoreGeneration.AtAsync(

@@ -26,7 +26,7 @@ internal static class NodeAlarms
         Alarm.Of(AlarmKind.Database, problem, $"Fix the named cause in the database's folder on {node}. The node tries again by itself."));
 
     public static IEnumerable<Alarm> OfBuckets(IEnumerable<string> problems, string node) => problems.Select(problem =>
-        Alarm.Of(AlarmKind.Bucket, problem, $"Fix the named cause on {node}. Its next request to the bucket rebuilds the copy."));
+        Alarm.Of(AlarmKind.Bucket, problem, $"Fix the named cause on {node}. The node then brings its copy up to date."));
 
     private static IEnumerable<Alarm> OfProcess(RespServices resp, NodeHealth health, string name)
     {

@@ -15,6 +15,9 @@ public sealed record ArchiveInfo
     /// <summary>The key in <see cref="Settings"/> for the id of the cluster whose archive this one was restored from.</summary>
     internal const string RestoredFromKey = "restored-from";
 
+    /// <summary>The key for the ids of the clusters that it replaces, with spaces between them.</summary>
+    internal const string ReplacesKey = "cluster.archive.replaces";
+
     private const string Format = "cluster-archive-info";
 
     /// <summary>Adds <see cref="History"/>. A reader that skipped it would restore parents and children together.</summary>
@@ -39,6 +42,9 @@ public sealed record ArchiveInfo
     internal MoveHistory? History { get; init; }
 
     public string Name => ArchiveNames.Info(Sequence);
+
+    internal bool Replaces(Guid cluster) =>
+        cluster != ClusterId && Settings.GetValueOrDefault(ReplacesKey, "").Split(' ').Contains(cluster.ToString());
 
     internal static Guid? RestoredFrom(IReadOnlyDictionary<string, string> settings) =>
         Guid.TryParse(settings.GetValueOrDefault(RestoredFromKey), out var cluster) ? cluster : null;

@@ -5,32 +5,27 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Retention;
 
 /// <summary>
-/// Retention of the generations before an unsafe recovery, and of the clusters that a restore has replaced. One is deleted when the current
+/// Retention of the generations before an unsafe recovery, and of the clusters that this one replaces. One is deleted when the current
 /// generation alone satisfies the policy for every shard, and it has had no write for the retention period. Abandoned nodes may still be
 /// archiving to it.
 /// </summary>
 internal static class OldGenerations
 {
     public static async Task<List<ArchiveRoot>> FindAsync(
-        IObjectStore store, ArchiveCatalog catalog, RetentionPlan plan, RetentionPolicy policy, RetryPolicy retries,
-        CancellationToken cancellation)
+        IObjectStore store, ArchiveCatalog catalog, RetentionPlan plan, RetentionPolicy policy, CancellationToken cancellation)
     {
         var fulfilled = plan.Shards.Where(static shard => shard.Oldest is not null).Select(static shard => shard.Shard);
         var expired = new List<ArchiveRoot>();
         if (catalog is not { Info: { } info, LastStoredAt: { } now } || catalog.Shards.Except(fulfilled).Any())
             return expired;
         var newest = DateTimeOffset.UnixEpoch.AddMicroseconds(now);
-        var (own, isRestored) = (catalog.Root, ArchiveInfo.RestoredFrom(info.Settings) is not null);
-        if (own.Generation == 0 && !isRestored)
+        var own = catalog.Root;
+        if (own.Generation == 0 && !info.Settings.ContainsKey(ArchiveInfo.ReplacesKey))
             return expired;
-        var roots = await ArchiveRoots.FindAsync(store, own.Prefix, cancellation).ConfigureAwait(false);
-        var clusters = isRestored ? await ArchivedCluster.ReadAsync(store, roots, retries, cancellation).ConfigureAwait(false) : [];
-
-        // The oldest goes first, because only its successor names it.
-        var replaced = (clusters.Find(cluster => cluster.Id == own.Cluster)?.Predecessors(clusters) ?? []).Reverse()
-            .SelectMany(cluster => roots.Where(root => root.Cluster == cluster.Id));
-        foreach (var root in replaced.Concat(roots.Where(root => root.Cluster == own.Cluster && root.Generation < own.Generation)))
+        foreach (var root in await ArchiveRoots.FindAsync(store, own.Prefix, cancellation).ConfigureAwait(false))
         {
+            if (root.Cluster == own.Cluster ? root.Generation >= own.Generation : !info.Replaces(root.Cluster))
+                continue;
             var objects = await ListAsync(store, root, cancellation).ConfigureAwait(false);
             if (objects.Count > 0 && objects.TrueForAll(item => newest - item.Modified >= policy.KeepFor))
                 expired.Add(root);

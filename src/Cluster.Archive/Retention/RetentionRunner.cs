@@ -45,7 +45,7 @@ public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryP
         var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, cancellation).ConfigureAwait(false);
         var now = (retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
         var plan = RetentionPlan.Make(catalog, policy, now);
-        var generations = await OldGenerations.FindAsync(store, catalog, plan, policy, retries, cancellation).ConfigureAwait(false);
+        var generations = await OldGenerations.FindAsync(store, catalog, plan, policy, cancellation).ConfigureAwait(false);
         return (catalog, plan with { Generations = generations });
     }
 

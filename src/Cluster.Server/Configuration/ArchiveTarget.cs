@@ -26,6 +26,9 @@ public sealed record ArchiveTarget
     /// <summary>Null: nothing is deleted.</summary>
     public required RetentionPolicy? Retention { get; init; }
 
+    /// <summary>Other clusters at that address, whose archives retention may end.</summary>
+    internal Guid[] Replaces { get; init; } = [];
+
     public required ArchiveSettings Settings { get; init; }
 
     /// <summary>Zero disables test restores.</summary>
@@ -48,6 +51,9 @@ public sealed record ArchiveTarget
         string secretKey = reader.Text("cluster.archive.secret-key");
         var keepFor = reader.Duration("cluster.archive.keep-for", TimeSpan.Zero, TimeSpan.FromDays(36500));
         int snapshots = reader.Integer("cluster.archive.keep-snapshots", 1, 1000);
+        const string ReplacesKey = "cluster.archive.replaces", Ids = "a list of cluster ids, as `cluster archive list` shows them";
+        Guid[] replaces = [.. reader.TextList(ReplacesKey, Ids).Select(text =>
+            Guid.TryParse(text, out var id) ? id : throw new SettingsException($"{ReplacesKey}: expected {Ids}, got '{text}'"))];
         var target = new
         {
             Recipients = ReadRecipients(reader),
@@ -69,6 +75,7 @@ public sealed record ArchiveTarget
         return new ArchiveTarget
         {
             Address = AddressOf(reader, url),
+            Replaces = replaces,
             AccessKey = accessKey.Length == 0 ? null : accessKey,
             SecretKey = secretKey.Length == 0 ? null : secretKey,
             Recipients = target.Recipients,

@@ -54,12 +54,13 @@ internal static class ArchiveHosting
         ShardCount = shards,
         CreatedAt = 0,
         HashSlots = HashSlotsOf(shards),
-        Settings = new Dictionary<string, string>(
-            restoredFrom is null ? [] : [KeyValuePair.Create(ArchiveInfo.RestoredFromKey, $"{restoredFrom}")])
+        Settings = new Dictionary<string, string>
         {
+            [ArchiveInfo.RestoredFromKey] = $"{restoredFrom}",
+            [ArchiveInfo.ReplacesKey] = string.Join(' ', settings.Archive?.Replaces ?? []),
             ["cluster.name"] = settings.Name,
             ["cluster.shards"] = shards.ToString(CultureInfo.InvariantCulture),
             ["cluster.replicas"] = settings.Replicas.ToString(CultureInfo.InvariantCulture),
-        },
+        }.Where(setting => setting.Value.Length > 0).ToDictionary(),
     };
 }

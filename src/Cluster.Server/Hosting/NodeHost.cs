@@ -416,7 +416,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         long since = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(LeaderPoll);
         var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
-        _health.Survey = new HealthSurvey(_node!, shards);
+        _health.Survey = new HealthSurvey(_node!, shards, _settings.CommitPolicy);
         var queues = shards.Directory.Map.Serving.Prepend(ShardId.Meta).Select(shards.Router.QueueOf);
         bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Http;
 using Cluster.TestSupport;
@@ -33,7 +34,7 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
                 {
                     var outgoing = shard.Voters.Where(one => one.Node.Duty != NodeDuty.Serving || !shard.Planned.Contains(one.Node.Id));
                     foreach (var removed in Subsets([.. outgoing]))
-                        Assert.True(Commits([.. shard.Voters.Except(removed)], [node]), $"seed {seed}: {node.Name}, shard {shard.Shard}");
+                        Assert.True(Commits(health, shard, [.. shard.Voters.Except(removed)], [node]), $"seed {seed}: {node.Name}");
                 }
             }
         }
@@ -49,7 +50,7 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
         {
             if (RandomCluster(new Random(seed)) is not { Spare: > 0 and var spare } health) continue;
             foreach (var failed in Subsets(health.Nodes).Where(nodes => nodes.Length == spare))
-                Assert.True(health.Shards.All(shard => Commits(shard.Voters, failed)), $"seed {seed}");
+                Assert.True(health.Shards.All(shard => Commits(health, shard, shard.Voters, failed)), $"seed {seed}");
         }
     }
 
@@ -131,11 +132,17 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     }
 
     /// <summary>Raft's own condition: some voter that can write exchanges messages with a majority that can.</summary>
-    private static bool Commits(ReplicaFacts[] voters, NodeFacts[] stopped)
+    private static bool Commits(ClusterHealth health, ShardFacts shard, ReplicaFacts[] voters, NodeFacts[] stopped)
     {
         var able = voters.Where(voter => voter.Condition is Current or Damaged).Select(voter => voter.Node).Except(stopped).ToList();
-        return able.Any(leader =>
-            2 * able.Count(other => !leader.Unheard.Contains(other.Id) && !other.Unheard.Contains(leader.Id)) > voters.Length);
+        return able.Select(leader => able.FindAll(other => !leader.Unheard.Contains(other.Id) && !other.Unheard.Contains(leader.Id)))
+            .Any(copies => 2 * copies.Count > voters.Length && (shard.IsMeta || health.Policy switch
+            {
+                (CommitPolicy.All, _) => copies.Count == voters.Length,
+                (CommitPolicy.AckN, var others) => copies.Count > others,
+                (CommitPolicy.Regions, var regions) => copies.DistinctBy(node => node.Region).Count() >= regions,
+                _ => true,
+            }));
     }
 
     private static IEnumerable<T[]> Subsets<T>(T[] all) =>
@@ -146,8 +153,12 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
         var (ids, replicas, rarity) = (Ids[..random.Next(1, 8)], random.GetItems([1, 2, 3, 3, 3, 4, 5, 5, 7], 1)[0], random.Next(5, 40));
         NodeFacts[] nodes = [.. ids.Select((id, i) => new NodeFacts(
             id, $"n{i}", Rarely() ? (NodeDuty)random.Next(1, 3) : NodeDuty.Serving, IsReached: !Rarely(),
-            Rarely() ? [.. ids.Where(other => other != id && random.Next(2) == 0)] : []))];
-        return new(replicas, nodes, [.. Enumerable.Range(ShardId.Meta, random.Next(2, 5)).Select(ShardOf)]);
+            Rarely() ? [.. ids.Where(other => other != id && random.Next(2) == 0)] : []) { Region = $"r{random.Next(3)}" })];
+        WritePolicy[] policies = [WritePolicy.Quorum, WritePolicy.Quorum, WritePolicy.All, WritePolicy.AckN(2), WritePolicy.Regions(2)];
+        return new(replicas, nodes, [.. Enumerable.Range(ShardId.Meta, random.Next(2, 5)).Select(ShardOf)])
+        {
+            Policy = random.GetItems(policies, 1)[0],
+        };
 
         bool Rarely() => random.Next(rarity) == 0;
 

@@ -98,6 +98,8 @@ public sealed class RouteRightsTests
     public async Task Where_clients_need_a_password_a_new_route_is_closed_to_callers_without_one(string rule)
     {
         _resp.Access.Set("default", [rule]);
+        Assert.Equal(rule == ">p", _resp.Access.NeedsPassword);
+        _resp.Access.Set("writer", ["on", ">p", "~*", "+@all"]);
         _routes.RemoveAll(route => route.Needs == Keys || AnonymousRoutes.Contain(route));
         _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, WriteBucket));
         Assert.Empty(await SurprisesAsync(null, [Probe, Public, SignedIn, Metrics, View, ReadBucket, ReadDatabase], 401, []));

@@ -51,6 +51,7 @@ public sealed class LostDiskScenarios
         await old.StopAsync();
         string replaced = Directory.GetDirectories(archive).Single(path => Guid.TryParse(Path.GetFileName(path), out _));
         await next.RunAsync($"archive restore --from {archive} --latest --to DIR");
+        next.OwnDefinitions.Add($"cluster.archive.replaces=[\"{Path.GetFileName(replaced)}\"]");
         await next.StartAsync();
         await next.SendAsync("SET", "new", "1");
         await ArchiveCommand.HasCaughtUpAsync(next);

@@ -74,8 +74,10 @@ internal sealed class PlacementDraft
     {
         int nodes = _nodes + shard.Desired.Count(n => Standings[n] == NodeAvailability.Gone);
 
-        // The meta shard grows to odd numbers, but never shrinks to fewer copies than the data has (M6).
-        int kept = Math.Min(shard.Desired.Count, Math.Min(_input.Replicas, nodes));
+        // The meta shard grows to odd numbers, but no drain leaves it with fewer copies than the data has (M6).
+        const int MetaMax = 5;
+        int kept = Math.Min(Standings.Contains(NodeAvailability.Draining) ? MetaMax : shard.Desired.Count,
+            Math.Min(_input.Replicas, nodes));
         return Math.Max(kept, PlacementPlanner.ReplicasOf(shard.Shard, _input.Replicas, nodes));
     }
 

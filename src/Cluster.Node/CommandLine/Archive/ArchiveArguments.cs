@@ -21,7 +21,7 @@ internal sealed class ArchiveArguments
     private readonly Option<Guid?> _cluster = new("--cluster")
     {
         Description = "Cluster id, if the location holds archives of several clusters. "
-            + "After a restore, the default is the one that has replaced the others.",
+            + "After a restore, the default is the one whose cluster.archive.replaces lists the others.",
         HelpName = "ID",
     };
     private readonly Option<long?> _generation = new("--generation")
@@ -146,7 +146,8 @@ internal sealed class ArchiveArguments
     {
         var chosen = ArchivedCluster.Choose(all, time is { } micros ? DateTimeOffset.UnixEpoch.AddMicroseconds(micros) : null)
             ?? throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", address.Text,
-                $"several clusters are archived there; select one with --cluster: {string.Join(", ", all)}");
+                $"several clusters are archived there; select one with --cluster: {string.Join(", ", all)}. "
+                + "If one has replaced the others, list their ids in its cluster.archive.replaces");
         errors.WriteLine($"cluster: using cluster {chosen}; --cluster selects {string.Join(" or ", all.Where(other => other != chosen))}");
         return chosen.Id;
     }

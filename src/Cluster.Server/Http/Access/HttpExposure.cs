@@ -29,16 +29,16 @@ internal static class HttpExposure
         void Report()
         {
             lock (reported)
-                foreach (string gap in Gaps(settings, access.Default.Rules).Where(reported.Add))
+                foreach (string gap in Gaps(settings, access).Where(reported.Add))
                     log.LogWarning("the HTTP port is more open than the client port: {Gap}", gap);
         }
     }
 
-    private static IEnumerable<string> Gaps(ClusterSettings settings, UserRules defaultUser)
+    private static IEnumerable<string> Gaps(ClusterSettings settings, AccessControl access)
     {
-        if (!NeedsCredentials(settings) && (ReachesFarther(settings) || !defaultUser.IsUnprotected))
+        if (!NeedsCredentials(settings) && (ReachesFarther(settings) || !access.Default.Rules.IsUnprotected))
             yield return "whoever reaches it can read values without a password, and change buckets and slots"
-                + (settings.HttpAnonymousWrites || defaultUser.IsUnprotected ? " and SQLite databases" : "")
+                + (settings.HttpAnonymousWrites || !access.NeedsPassword ? " and SQLite databases" : "")
                 + ". Set cluster.http.require-credentials = on";
         if (settings.RespTls && !settings.HttpRequireTls) yield return "it accepts plain HTTP. Set cluster.http.require-tls = on";
     }

@@ -73,7 +73,7 @@ internal sealed class HttpGuard
         var user = _resp.Access.Default;
         return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
         {
-            LacksPassword = !user.Rules.IsUnprotected && !_settings.HttpAnonymousWrites,
+            LacksPassword = _resp.Access.NeedsPassword && !_settings.HttpAnonymousWrites,
             IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
         };
     }

@@ -27,7 +27,10 @@ internal static class ClusterAlarms
     private static string ForDown(ClusterHealth health, NodeFacts node)
     {
         string name = ShellWord.Of(node.Name), removal = $"run `cluster drain {name}`, then `cluster forget {name}`.";
-        return $"Start {node.Name}, or check the network to it. If it is gone for good, " + (
+        string start = node.IsSuperseded
+            ? "A new node has its address. As it is gone for good, "
+            : $"Start {node.Name}, or check the network to it. If it is gone for good, ";
+        return start + (
             health.Needed.Any(HasLostMajority) ? "first see to the shards without a leader."
             : !health.Shards.Any(shard => shard.Involves(node.Id)) ? $"run `cluster forget {name}`."
             : DrainCost.Of(health, node).LowersCopies ? $"add a node, and {removal}"
@@ -40,7 +43,9 @@ internal static class ClusterAlarms
     {
         if (!shards.Any(HasLostMajority)) return $"An election takes a second or two. {ForReplicas(shards)}".TrimEnd();
         string[] down = [.. health.Nodes.Where(node => !node.Runs).Select(node => node.Name)];
-        return $"Start {string.Join(", ", down)}: a shard needs a majority of its replicas, and empty nodes cannot stand in. "
+        var missing = health.Nodes.Where(node => node is { Runs: false, IsSuperseded: false } && shards.Any(one => one.Involves(node.Id)));
+        return $"Start {string.Join(", ", missing.Select(node => node.Name).DefaultIfEmpty("the nodes with their old folders"))}: "
+            + "a shard needs a majority of its replicas, and empty nodes cannot stand in. "
             + "If their folders are lost for good, stop all other nodes and run "
             + $"`cluster unsafe-recover --data DIR --give-up {string.Join(',', down.Select(ShellWord.Of))}` on the survivors "
             + "(docs/operations/repair.md). It shows what would be lost, and `--accept-loss` carries it out.";
@@ -52,7 +57,8 @@ internal static class ClusterAlarms
         .Select(replica => (replica.Condition, replica.Node.Name) switch
         {
             (ReplicaCondition.Unreached, var name) when replica.Node.IsBehindCut => $"Repair the link to {name}.",
-            (ReplicaCondition.Unreached or ReplicaCondition.Stopping, var name) => $"Start {name} again, or remove it.",
+            (ReplicaCondition.Unreached, var name) when replica.Node.IsSuperseded => $"Wait until the replicas of {name} are re-created.",
+            (ReplicaCondition.Unreached or ReplicaCondition.Stopping, var name) => $"Start {name} again, or follow its own alarm.",
             (ReplicaCondition.DiskFull, var name) => $"Free some space on the disk of {name}, or make it writable.",
             (ReplicaCondition.MemoryFull, var name) => $"Restart {name} with more memory.",
             (ReplicaCondition.Fenced, var name) => $"Follow the alarm of {name}, whose replica has stopped.",
@@ -61,6 +67,7 @@ internal static class ClusterAlarms
 
     private static string ForCopies(ClusterHealth health, ShardFacts[] shards)
     {
+        if (health.Meta is { Leader: null }) return "First see to the meta shard: no copy is added while it has no leader.";
         int serving = health.Nodes.Count(node => node.Duty == NodeDuty.Serving), missing = health.Replicas - serving;
         if (missing <= 0)
             return shards.Any(shard => shard.IsPinned)

@@ -1,3 +1,5 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
 
@@ -23,6 +25,9 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 {
     public static readonly ClusterHealth Starting = new(1, [], []);
 
+    /// <summary>`cluster.commit-policy`. It may need more of a data shard than a majority.</summary>
+    public WritePolicy Policy { get; init; } = WritePolicy.Quorum;
+
     public ShardFacts? Meta => Array.Find(Shards, shard => shard.IsMeta);
 
     /// <summary>The data shards that have the keys.</summary>
@@ -43,7 +48,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     {
         _ when Shards is [] => "This node has not joined a cluster yet.",
         < 0 => $"No leader with a majority is in reach for {Serving.Count(shard => shard.Leader is null)} of {Serving.Count()} shards.",
-        _ when Serving.Count(shard => Storing(shard).Count < shard.Majority) is > 0 and var weak =>
+        _ when Serving.Count(shard => MarginOf(shard) < 0) is > 0 and var weak =>
             $"Writes may wait or fail in {weak} of {Serving.Count()} shards, because too few replicas are in service.",
         _ when Meta is { Leader: null } => "Every data shard serves, but the meta shard has no leader: nodes and users cannot change.",
         0 when Nodes.Length == 1 => "One node holds the only copy. It takes three to survive a failure.",
@@ -57,7 +62,20 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         Shards is [] || Shards.Any(shard => !IsInPlace(shard) || shard.Voters.Any(voter => !voter.IsInService && !voter.IsFull));
 
     /// <summary>How many more of its voters may fail; -1 without a leader.</summary>
-    public static int SpareOf(ShardFacts shard) => shard.Leader is null ? -1 : Math.Max(0, Storing(shard).Count - shard.Majority);
+    public int SpareOf(ShardFacts shard) => shard.Leader is null ? -1 : Math.Max(0, MarginOf(shard));
+
+    /// <summary>How many of those that store may fail before writes stop. Negative if they are too few already.</summary>
+    public int MarginOf(List<NodeFacts> storing, int voters, bool isMeta)
+    {
+        var regions = storing.Where(node => node.Region.Length > 0).CountBy(node => node.Region).Select(region => region.Value);
+        return Math.Min(storing.Count - (voters / 2 + 1), (isMeta ? CommitPolicy.Quorum : Policy.Kind) switch
+        {
+            CommitPolicy.All => storing.Count - voters,
+            CommitPolicy.AckN => storing.Count - 1 - Policy.Count,
+            CommitPolicy.Regions => regions.OrderDescending().Skip(Policy.Count - 1).Sum() - 1,
+            _ => int.MaxValue,
+        });
+    }
 
     public HealthState StateWith(bool hasAlarms) =>
         Shards is [] ? HealthState.Starting : Spare < 0 ? HealthState.Unavailable : hasAlarms ? HealthState.Degraded : HealthState.Healthy;
@@ -110,15 +128,17 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     }
 
     /// <summary>At worst, those of the outgoing voters are removed that would have helped.</summary>
-    private static bool CommitsWithout(ShardFacts shard, Guid node)
+    private bool CommitsWithout(ShardFacts shard, Guid node)
     {
         var storing = Storing(shard, without: node);
-        int outgoing = storing.Count(other => other.Duty != NodeDuty.Serving || !shard.Planned.Contains(other.Id));
-        return 2 * (storing.Count - outgoing) > shard.Voters.Length - outgoing;
+        int outgoing = storing.RemoveAll(other => other.Duty != NodeDuty.Serving || !shard.Planned.Contains(other.Id));
+        return MarginOf(storing, shard.Voters.Length - outgoing, shard.IsMeta) >= 0;
     }
 
     private static string? Describe(string problem, IEnumerable<ShardFacts> shards) =>
         ShardList.After(problem, shards.Select(shard => shard.Shard));
+
+    private int MarginOf(ShardFacts shard) => MarginOf(Storing(shard), shard.Voters.Length, shard.IsMeta);
 
     private string? DamageOn(Guid node) =>
         Describe("this node's files are damaged", Shards.Where(shard => shard.On(node)?.Condition == ReplicaCondition.Damaged));

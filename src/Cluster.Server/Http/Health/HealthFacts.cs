@@ -9,6 +9,11 @@ namespace Cluster.Node.Http;
 internal sealed record NodeFacts(
     Guid Id, string Name, NodeDuty Duty, bool IsReached, ImmutableArray<Guid> Unheard, bool IsBehindCut = false)
 {
+    public string Region { get; init; } = "";
+
+    /// <summary>It has lost its disk, and a new node runs at its address.</summary>
+    public bool IsSuperseded { get; init; }
+
     public bool Runs => IsReached || IsBehindCut;
 
     public bool TakesReplicas => Runs && Duty == NodeDuty.Serving;

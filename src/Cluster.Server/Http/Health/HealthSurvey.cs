@@ -1,5 +1,6 @@
 using Cluster.Actors;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
 
@@ -25,7 +26,7 @@ internal sealed record NodeFindings(Alarm[] Alarms, string? Replicas = null, Cro
 }
 
 /// <summary>Collects the facts for the verdict. Each node speaks for its own replicas. Thread-safe; it wakes no shard.</summary>
-internal sealed class HealthSurvey(NodeContext node, NodeShards shards)
+internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePolicy policy)
 {
     public Guid Self => node.Contact.Self.Id;
 
@@ -41,7 +42,12 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards)
             var report = node.Members.LastReportOf(entry.Id);
             bool isReached = entry.Id == Self || (answers?.ContainsKey(entry.Id) ?? (topology.Hears(entry.Id) && IsLinked(report)));
             var facts = new NodeFacts(
-                entry.Id, entry.Name, content.MarkOf(entry.Id).Duty, isReached, report?.Unheard ?? [], node.CutLinks.Contains(entry.Id));
+                entry.Id, entry.Name, content.MarkOf(entry.Id).Duty, isReached, report?.Unheard ?? [], node.CutLinks.Contains(entry.Id))
+            {
+                Region = entry.Region,
+                IsSuperseded = content.MarkOf(entry.Id).Duty != NodeDuty.Serving && !isReached
+                    && content.Nodes.Any(other => other.Id != entry.Id && other.Remote == entry.Remote),
+            };
             string? letters = entry.Id == Self ? OwnReplicas : answers?.GetValueOrDefault(entry.Id)?.Replicas ?? report?.Replicas;
             return (Facts: facts, Letters: letters);
         });
@@ -49,7 +55,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards)
         var map = shards.Router.Map;
         return new(
             content.Replicas, [.. nodes.Values.Select(one => one.Facts).OrderBy(one => one.Name, StringComparer.Ordinal)],
-            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.Life is { Left.IsEmpty: false });
+            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.Life is { Left.IsEmpty: false }) { Policy = policy };
 
         ShardFacts FactsOf(int shard)
         {

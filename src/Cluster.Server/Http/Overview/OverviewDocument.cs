@@ -39,18 +39,18 @@ internal sealed record OverviewDocument(
         var verdict = status.Verdict!;
         return new(
             self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
-            [.. health.Serving.Select(shard => RowOf(shard, [.. replicas[shard.Shard]]))], verdict.Alarms, Events: [], status.Move,
-            status.Advice, Meta: health.Meta is { } meta ? RowOf(meta, []) : null);
+            [.. health.Serving.Select(shard => RowOf(health, shard, [.. replicas[shard.Shard]]))], verdict.Alarms, Events: [],
+            status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null);
     }
 
-    private static ShardRow RowOf(ShardFacts shard, NodeOverview.ReplicaUsage[] reported)
+    private static ShardRow RowOf(ClusterHealth health, ShardFacts shard, NodeOverview.ReplicaUsage[] reported)
     {
         var (best, leader) = (reported.MaxBy(replica => replica.Lags.Count), shard.Leader);
         var replicas = shard.Replicas.Select(replica => new ReplicaRow(
             replica.Node.Name, StateOf(replica, leader), replica.Votes,
             best is not null && best.Lags.TryGetValue(replica.Node.Id, out long lag) ? lag : null));
         return new(
-            shard.Shard, leader?.Name, ClusterHealth.SpareOf(shard), best?.Keys, best?.Bytes,
+            shard.Shard, leader?.Name, health.SpareOf(shard), best?.Keys, best?.Bytes,
             reported.Sum(replica => replica.OperationsPerSecond), [.. replicas]);
     }
 

@@ -55,6 +55,10 @@ internal sealed class AccessControl
 
     public User Default { get; }
 
+    /// <summary>For everything, or for what `default` may not do and another user may.</summary>
+    public bool NeedsPassword => !Default.Rules.IsOpen
+        || (!Default.Rules.HasAllRights && _users.Any(user => user.Value.Rules is { IsOn: true, NeedsNoPassword: false }));
+
     public AclLog Log { get; } = new();
 
     /// <summary>Null if none is configured.</summary>

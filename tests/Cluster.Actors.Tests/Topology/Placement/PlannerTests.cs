@@ -41,6 +41,12 @@ public class PlannerTests
         Assert.False(model.Holds(0));
         Assert.Equal([0, 8, 8], Loads(model));
         Assert.All(model.VotersOfShards(), shard => Assert.Equal(2, shard.Voters));
+
+        model.Set(1, NodeAvailability.Draining);
+        Settle(model);
+        model.Set(1, NodeAvailability.Serving);
+        Settle(model);
+        Assert.All(model.VotersOfShards(), shard => Assert.Equal(2, shard.Voters));
     }
 
     [Fact]

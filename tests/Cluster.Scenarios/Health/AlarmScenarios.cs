@@ -101,7 +101,7 @@ public sealed class AlarmScenarios : IDisposable
         cluster.Network.Heal();
         await nodes[1].IsHealthyAsync();
 
-        cluster.Disk.Fill(leave: 0);
+        cluster.Disk.Fill(leave: 512 << 10);
         await nodes[0].AlarmAsync("disk-full", $"Free some space for {cluster.OnDisk.Folder} on node-3");
         cluster.Disk.Empty();
         await nodes[0].IsHealthyAsync();
@@ -119,8 +119,8 @@ public sealed class AlarmScenarios : IDisposable
         await nodes[0].HttpAsync("/api/buckets/b/documents", "POST", "{}");
         await nodes[2].HttpAsync("/api/buckets/b/documents");
         await Poll.UntilAsync("node-1 writes", async () => await SqliteApi.FindWriterAsync(nodes[..1]) is null ? "not yet" : null);
-        buckets.Fill(leave: 0);
-        databases.Fill(leave: 0);
+        buckets.Fill(leave: 512 << 10);
+        databases.Fill(leave: 512 << 10);
         await nodes[0].HttpAsync("/api/buckets/b/documents", "POST", $$"""{"text": "{{new string('x', 3 << 20)}}"}""");
         await SqliteApi.WriteAsync(nodes[..1], "CREATE TABLE IF NOT EXISTS t AS SELECT randomblob(3000000)");
         await nodes[0].AlarmAsync("database", "on node-3");

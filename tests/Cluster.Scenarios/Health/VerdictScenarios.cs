@@ -37,7 +37,7 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
     {
         using var cluster = new FaultyCluster(3, "cluster.shards=1");
         var nodes = await cluster.StartHealthyAsync();
-        cluster.Disk.Fill(leave: 0);
+        cluster.Disk.Fill(leave: 512 << 10);
         await AgreeAsync("full", cluster, "degraded 0 node-3");
         await CommitsWithoutAsync(cluster, nodes[2]);
         await cluster.EndFaultsAsync();

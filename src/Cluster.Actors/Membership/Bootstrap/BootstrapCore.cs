@@ -6,7 +6,7 @@ namespace Cluster.Actors.Membership;
 
 /// <summary>
 /// The protocol by which new nodes agree on their first topology, exactly once. Pure except for the store. When <c>expect</c> or more
-/// see the same set, the lowest id proposes to all. Each stores and confirms the proposal. The proposer commits when all have confirmed, and
+/// see the same set, the lowest id proposes to all. Each stores and confirms it. The proposer commits when all have confirmed, and
 /// the others learn it from any node that has committed.
 /// Invariants:
 /// B1 A confirmation or refusal is sent only after it is stored.

@@ -88,15 +88,8 @@ public sealed partial class PeerLinkTests
 
         public void Know(Side other) => _gate.Tell(new PeersChanged([other.Remote, Remote]));
 
-        public void Know(Side other, Address at) => _gate.Tell(new PeersChanged([other.Remote with { Remote = at }, Remote]));
-
-        /// <summary>Puts a slow relay in the place of this side's gate, and returns its address.</summary>
-        public Address RelayHellosTo(Side other, TimeSpan delay)
-        {
-            var gate = _system.ActorSelection($"{other.Remote.Remote}/user/node/{PeerGate.Name}");
-            _gate.Tell(Props.Create(() => new Relay(gate, delay)));
-            return Remote.Remote;
-        }
+        /// <summary>Puts a slow relay before this side's gate.</summary>
+        public Task DelayHellos(TimeSpan delay) => _gate.Ask(delay, Limit);
 
         public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
 
@@ -133,10 +126,14 @@ public sealed partial class PeerLinkTests
     {
         public Parent(PeerSettings settings, NodePeers peers)
         {
-            var gate = Context.ActorOf(
-                PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1)), PeerGate.Name);
-            Receive<Props>(replacement => Context.Stop(Context.WatchWith(gate, Tuple.Create(replacement))));
-            Receive<Tuple<Props>>(replacement => Context.ActorOf(replacement.Item1, PeerGate.Name));
+            var props = PeerGate.Props(settings, peers, new NodeClocks(new HybridClock(TimeProvider.System), process: 1));
+            var gate = Context.ActorOf(props, PeerGate.Name);
+            Receive<TimeSpan>(delay => Context.Stop(Context.WatchWith(gate, Tuple.Create(delay, Sender))));
+            Receive<Tuple<TimeSpan, IActorRef>>(asked =>
+            {
+                gate = Context.ActorOf(props);
+                asked.Item2.Tell(Context.ActorOf(Props.Create<Relay>(gate, asked.Item1), PeerGate.Name));
+            });
             ReceiveAny(m => gate.Forward(m));
         }
 

@@ -318,8 +318,9 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret);
         var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret);
         var delay = TimeSpan.FromMilliseconds(600);
-        a.Know(b, Start(Guid.NewGuid(), 0, ClusterId).RelayHellosTo(b, delay));
-        b.Know(a, Start(Guid.NewGuid(), 0, ClusterId).RelayHellosTo(a, delay));
+        await Task.WhenAll(a.DelayHellos(delay), b.DelayHellos(delay));
+        a.Know(b);
+        b.Know(a);
         await Task.WhenAll(a.Up(), b.Up());
         a.Peers.Send(b.Node, 7, Ack(1));
         Assert.Equal(1, await b.NextAck());

@@ -25,10 +25,11 @@ internal enum ReplicaCondition
 }
 
 /// <summary>Judges a node's own replicas by their published state, so it wakes no shard. Thread-safe.</summary>
-internal sealed class ReplicaWatch
+/// <param name="heartbeat">An idle replica hears its leader only that often.</param>
+internal sealed class ReplicaWatch(TimeSpan heartbeat)
 {
     /// <summary>A replica is behind once its data is this old, or its disk has synced nothing of a backlog for as long.</summary>
-    public const long BehindMicros = 5_000_000;
+    private readonly long _behindMicros = Math.Max(5_000_000, 6 * (long)heartbeat.TotalMicroseconds);
 
     private readonly Dictionary<int, Progress> _progress = [];
     private string _last = "";
@@ -74,7 +75,7 @@ internal sealed class ReplicaWatch
         var after = _progress[cell.Shard] = new Progress(
             durable, durable != before.Durable || durable >= cell.AppendedLsn ? now : before.SyncedAt,
             pulls ? Math.Max(before.FreshAt, cell.FreshAt) : now);
-        return now - Math.Min(after.SyncedAt, after.FreshAt) > BehindMicros;
+        return now - Math.Min(after.SyncedAt, after.FreshAt) > _behindMicros;
     }
 
     private readonly record struct Progress(long Durable, long SyncedAt, long FreshAt);

@@ -25,7 +25,8 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
                 if (health.WhyNotStop(node.Id) is not null)
                 {
                     refused++;
-                    Assert.True(health.WhyNotReplicated(node.Id) is not null || health.Replicas < 3 || health.Nodes is [_], $"seed {seed}");
+                    bool hasNoSpare = health.Replicas < 3 || health.Nodes is [_] || health.Policy != WritePolicy.Quorum;
+                    Assert.True(hasNoSpare || health.WhyNotReplicated(node.Id) is not null, $"seed {seed}");
                     continue;
                 }
 
@@ -84,6 +85,14 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     [InlineData("+++ ++f", 3, false)]
     public void A_node_that_must_not_stop_is_replicated_only_where_no_spare_is_configured(string shards, int replicas, bool passes) =>
         Assert.Equal(passes, (Of(shards) with { Replicas = replicas }).WhyNotReplicated(Ids[0]) is null);
+
+    [Fact]
+    public void Under_the_policy_all_a_whole_cluster_is_replicated_although_a_stop_ends_its_writes()
+    {
+        var health = Of("+++ +++") with { Policy = WritePolicy.All };
+        Assert.Null(health.WhyNotReplicated(Ids[0]));
+        Assert.NotNull(health.WhyNotStop(Ids[0]));
+    }
 
     [Theory]
     [InlineData("+++ +bb", false, "catching up (shard 0)")]

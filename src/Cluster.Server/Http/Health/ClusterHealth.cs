@@ -90,14 +90,16 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 
     /// <summary>
     /// Null if all replicas that the nodes allow are in service, and that node may stop. A single node, and a cluster that has the one or
-    /// two copies for which it is configured, can never spare a node. They need only the first.
+    /// two copies for which it is configured, can never spare a node. They need only the first. Nor does the commit policy
+    /// count: under `all`, a rolling restart would wait for ever.
     /// </summary>
     public string? WhyNotReplicated(Guid node) =>
         Shards is [] ? "starting"
         : DamageOn(node)
             ?? Describe("not all replicas are in service",
                 Shards.Where(shard => !IsInPlace(shard) || !shard.Voters.All(one => one.IsInService)))
-            ?? ((Nodes.Length == 1 || Replicas < 3) && !ShortOfCopies.Any() ? null : WhyNotStop(node));
+            ?? ((Nodes.Length == 1 || Replicas < 3) && !ShortOfCopies.Any() ? null
+                : (this with { Policy = WritePolicy.Quorum }).WhyNotStop(node));
 
     /// <summary>The shards in which that node's replica is yet to come into service.</summary>
     public IEnumerable<ShardFacts> AwaitedOn(Guid node) => Shards.Where(shard =>

@@ -188,7 +188,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     private void Delete(int shard)
     {
         var self = Self;
-        _node.Shards!.DeleteAsync(shard).ContinueWith(
+        BlockedClients.PassOn(_node.Shards!.Router, shard);
+        _node.Shards.DeleteAsync(shard).ContinueWith(
             failed => self.Tell(new NotDeleted(shard, failed.Exception!.GetBaseException())), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
     }

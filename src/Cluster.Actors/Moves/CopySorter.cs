@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Wire;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Moves;
@@ -60,6 +61,18 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
         Write(child, KeyOperationKind.Put, key, value, expiresAt, tag);
 
     public void Delete(int child, ReadOnlySpan<byte> key) => Write(child, KeyOperationKind.Delete, key, default, 0, 0);
+
+    /// <summary>Adds the operations of a part, as ranges of it.</summary>
+    public static void ListOperations(ReadOnlySpan<byte> part, List<KeyOperation> to)
+    {
+        for (int at = 0; at < part.Length;)
+        {
+            if (!KeyOperationView.TryParse(part[at..], out var one)) throw new WireFormatException("a move's operation is malformed");
+            at += one.Length;
+            int valueAt = at - one.Value.Length;
+            to.Add(new(one.Kind, valueAt - one.Key.Length, one.Key.Length, valueAt, one.Value.Length, one.ExpiresAt, one.Tag));
+        }
+    }
 
     private static bool TryTake(ref ReadOnlySpan<byte> rest, out KeyOperationView operation)
     {

@@ -5,18 +5,20 @@ using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Moves;
 
-/// <summary>Runs a <see cref="MoveDriver"/> while this node leads the first parent of a move (/user/node/moves).</summary>
+/// <summary>Runs a <see cref="MoveDriver"/> each time this node comes to lead the first parent of a move (/user/node/moves).</summary>
 internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedActor, IWithTimers
 {
     public const string Name = "moves";
 
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Paused parents must not wait for a meta shard without a majority.</summary>
-    private static readonly TimeSpan MetaPatience = TimeSpan.FromSeconds(1);
-
     private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>All drivers of one move share it, and end with it.</summary>
     private (int Move, MoveClient Client)? _driver;
+
+    /// <summary>That of the newest driver, while it runs.</summary>
+    private ShardLeadership? _leadership;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -41,7 +43,7 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
 
         if (ended.Failure is not (null or OperationCanceledException))
             _log.Error(ended.Failure, "the driver of a move has failed, and starts again");
-        if (ended.Client == _driver?.Client) _driver = null;
+        if (ended.Client == _driver?.Client && ended.Leadership == _leadership) _leadership = null;
     }
 
     private void Review()
@@ -50,39 +52,38 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         bool isMoving = layout is { Map.IsMoving: true };
         if (!isMoving) Timers.CancelAll();
         else if (!Timers.IsTimerActive(Name)) Timers.StartPeriodicTimer(Name, Name, ReviewInterval);
-        // Without a known leader a running driver goes on: this node may be the next one.
-        var leader = isMoving ? shards.Directory[layout!.Map.Parents[0]].Leadership.Leader : Guid.Empty;
-        if (_driver is var (move, client) && (move != layout?.Map.Moves || (leader is not null && leader != node.Contact.Self.Id)))
+        if (_driver is var (move, client) && (!isMoving || move != layout!.Map.Moves))
         {
             client.Stop();
-            _driver = null;
+            (_driver, _leadership) = (null, null);
         }
 
-        if (_driver is null && leader == node.Contact.Self.Id) Start(layout!);
+        if (isMoving && shards.Directory[layout!.Map.Parents[0]].Leadership is var now && now.Leader == node.Contact.Self.Id
+            && now != _leadership)
+            Start(layout, _leadership = now);
     }
 
-    private void Start(ShardLayout first)
+    private void Start(ShardLayout first, ShardLeadership leadership)
     {
-        var client = new MoveClient(shards.Router, node.Time, static next => Task.Run(next));
+        var journal = new ShardJournal(_log, first.Map.Parents[0]);
+        var client = _driver?.Client ?? new MoveClient(shards.Router, node.Time, static next => Task.Run(next)) { Journal = journal };
         var settings = MoveSettings.Default with { CopiesCode = node.Topology!.Content.Level < FeatureLevels.ClusterState };
-        var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, new ShardJournal(_log, first.Map.Parents[0]))
-        {
-            RecordReason = RecordAsync,
-        };
+        var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, journal) { RecordReason = RecordAsync };
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(
-            Self, success: () => new Ended(client, null), failure: failure => new Ended(client, failure.GetBaseException()));
+            Self, success: () => new Ended(client, leadership, null),
+            failure: failure => new Ended(client, leadership, failure.GetBaseException()));
 
         ShardLayout Newest() => node.Topology?.Content.Layout is { } now && now.Map.Moves == first.Map.Moves ? now : first;
 
-        bool Leads() => shards.Directory[first.Map.Parents[0]].Leadership.Leader == node.Contact.Self.Id;
+        bool Leads() => shards.Directory[first.Map.Parents[0]].Leadership == leadership;
 
         async Task RecordAsync(string reason)
         {
-            // The end of the move carries the reason again, so a failure here loses it only together with this driver.
+            // The end of the move carries the reason again, so a refusal here must not hold up the cancellation.
             Task sending =
                 client.SendAsync(ShardId.Meta, batch => MoveOrder.AddReason(batch, node.Contact.Self.Id, first.Map.Moves, reason));
-            await sending.WaitAsync(MetaPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         async Task RunAsync()
@@ -98,5 +99,5 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
         }
     }
 
-    private sealed record Ended(MoveClient Client, Exception? Failure);
+    private sealed record Ended(MoveClient Client, ShardLeadership Leadership, Exception? Failure);
 }

@@ -10,9 +10,14 @@ internal sealed class MoveClient(ShardRouter router, TimeProvider time, Action<A
 {
     private const int PauseMillisMax = 100;
 
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
     private volatile bool _isStopped;
 
     public TimeProvider Time => time;
+
+    /// <summary>Warns once of each command that outages hold up for long.</summary>
+    public IShardJournal? Journal { get; init; }
 
     /// <summary>Thread-safe. The next command or pause throws <see cref="OperationCanceledException"/>.</summary>
     public void Stop() => _isStopped = true;
@@ -24,6 +29,7 @@ internal sealed class MoveClient(ShardRouter router, TimeProvider time, Action<A
     /// <summary>Returns the reply's bytes. An error that is no outage throws <see cref="MoveRefusedException"/>.</summary>
     public async Task<byte[]> SendAsync(int shard, Action<CommandBatch> fill, Action? beforeTry = null)
     {
+        var (began, hasWarned) = (time.GetTimestamp(), false);
         for (int tries = 1; ; tries++)
         {
             ThrowIfStopped();
@@ -41,6 +47,8 @@ internal sealed class MoveClient(ShardRouter router, TimeProvider time, Action<A
             if (error.Split(' ')[0] is not ("TRYAGAIN" or "UNKNOWN" or "CLUSTERDOWN" or "LOADING")
                 && !ShardErrors.Failed.SequenceEqual(reply))
                 throw new MoveRefusedException($"shard {ShardId.TextOf(shard)} has answered: {error}");
+            if (!hasWarned && (hasWarned = time.GetElapsedTime(began) > Patience))
+                Journal?.Warning("the move waits for shard {Awaited}: {Cause}", ShardId.TextOf(shard), error);
             await PauseAsync(TimeSpan.FromMilliseconds(Math.Min(tries * tries, PauseMillisMax))).ConfigureAwait(false);
         }
     }

@@ -133,6 +133,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
 
     private void Take(int parent, MoveReply read)
     {
+        if (read.Mark.Attempt != begun.Attempt) throw new CopyBrokenException($"shard {parent} is in another attempt");
         _sorter.Add(parent, read.Body.Span, isLog: true);
         _replayed[parent] = read.Number;
     }

@@ -22,7 +22,7 @@ internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpa
 /// </summary>
 /// <param name="map">With the move under way.</param>
 /// <param name="layout">The newest one of this move. Thread-safe.</param>
-/// <param name="leads">Whether this node leads the first parent. Thread-safe.</param>
+/// <param name="leads">Whether the leadership of the first parent that has started this driver still lasts. Thread-safe.</param>
 internal sealed class MoveDriver(
     MoveClient client, ShardMap map, Func<ShardLayout> layout, Func<bool> leads, MoveSettings settings, IShardJournal journal)
 {
@@ -44,33 +44,33 @@ internal sealed class MoveDriver(
         var first = await BeginAttemptAsync().ConfigureAwait(false);
         while (first.Mark is { Phase: MovePhase.Moving or MovePhase.Paused } begun && begun.Move == map.Moves)
         {
-            MoveMark? next = begun with { Phase = MovePhase.Sealed };
+            string? refusal = null;
             try
             {
                 await new MoveCopy(client, map, layout, settings, begun with { Phase = MovePhase.Moving }).RunAsync().ConfigureAwait(false);
-            }
-            catch (CopyBrokenException broken) when (attempts++ >= AttemptsMax)
-            {
-                (next, reason) = (begun with { Phase = MovePhase.Open }, $"its copy has broken {AttemptsMax} times: {broken.Message}");
+                first = await MarkAsync(map.Parents[0], begun with { Phase = MovePhase.Sealed }).ConfigureAwait(false);
+                if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
             }
             catch (CopyBrokenException broken)
             {
-                journal.Info("move {Move} begins its copy again: {Cause}", map.Moves, broken.Message);
-                next = null;
+                if (attempts++ < AttemptsMax) journal.Info("move {Move} begins its copy again: {Cause}", map.Moves, broken.Message);
+                else refusal = $"its copy has broken {AttemptsMax} times: {broken.Message}";
             }
             catch (MoveRefusedException refused)
             {
-                (next, reason) = (begun with { Phase = MovePhase.Open }, refused.Message);
+                refusal = refused.Message;
             }
 
-            if (next is { Phase: MovePhase.Open } && layout().Cancellation.Length == 0) await RecordReason(reason).ConfigureAwait(false);
-            if (next is { } decision) first = await MarkAsync(map.Parents[0], decision).ConfigureAwait(false);
-            if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
-            // The seal was fenced, or the copy broke. Paused parents must not wait for the pause between attempts.
+            reason = refusal ?? reason;
+            var recording = refusal is null || layout().Cancellation.Length > 0 ? Task.CompletedTask : RecordReason(refusal);
+
+            // Paused parents serve again first. They must wait neither for the meta shard nor for the pause between attempts.
             first = await BeginAttemptAsync().ConfigureAwait(false);
-            if (first.Mark.Phase != MovePhase.Moving) continue;
+            if (first.Mark.Phase != MovePhase.Moving || first.Mark.Move != map.Moves) continue;
             await MarkAllAsync(map.Parents, first.Mark).ConfigureAwait(false);
-            await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
+            await recording.ConfigureAwait(false);
+            if (refusal is null) await client.PauseAsync(PauseBetweenAttempts).ConfigureAwait(false);
+            else first = await MarkAsync(map.Parents[0], first.Mark with { Phase = MovePhase.Open }).ConfigureAwait(false);
         }
 
         if (first.Mark.Move != map.Moves) throw new OperationCanceledException(); // A later move has begun, so this one is over.
@@ -112,7 +112,7 @@ internal sealed class MoveDriver(
     private Task<MoveReply[]> MarkAllAsync(IEnumerable<int> shards, MoveMark mark) =>
         Task.WhenAll(shards.Select(shard => MarkAsync(shard, mark)));
 
-    /// <summary>Waits out a full disk too: there is no other way to end the move.</summary>
+    /// <summary>Waits out a disk that takes no write at all: there is no other way to end the move.</summary>
     private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, byte[]? body = null, Action? beforeTry = null)
     {
         for (bool isLogged = false; ; isLogged = true)

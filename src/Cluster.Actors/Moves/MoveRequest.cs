@@ -16,7 +16,7 @@ internal enum MoveStep : byte
     /// <summary>Returns committed keys as puts.</summary>
     Scan = 3,
 
-    /// <summary>Asks a child whether the archive has its log.</summary>
+    /// <summary>Asks a child whether the archive has its log, and whether all its voters have the copy.</summary>
     AskArchive = 4,
 }
 
@@ -64,7 +64,7 @@ internal sealed record MoveRequest(
 }
 
 /// <param name="Mark">The shard's mark after the request.</param>
-/// <param name="Lsn">After a mark, the end of the log. After a read, the commit.</param>
+/// <param name="Lsn">After a mark, the end of the log. After a read, the commit. For AskArchive, 1 if a voter lacks the copy.</param>
 /// <param name="Number">After a mark, the keys of all databases. After ReadLog, the last record read. For AskArchive, 1 if it has.</param>
 /// <param name="Objection">Why a parent's clients would suffer from the move, or empty.</param>
 internal sealed record MoveReply(

@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
+using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Actors.Topology;
@@ -13,6 +14,7 @@ public sealed partial class TopologyActor
 
     private readonly Dictionary<long, PendingAdminRequest> _orders = [];
     private readonly RetiredShards _retired;
+    private ChildCopies? _copies;
     private Action? _ordersWake;
 
     /// <summary>Starts at a random value, so that a late reply to an earlier actor matches no request.</summary>
@@ -103,7 +105,8 @@ public sealed partial class TopologyActor
     private void DropRetiredShards(long now)
     {
         if (_content.Layout is not { } layout || _directory is null) return;
-        foreach (int shard in _retired.Unneeded(layout, _directory, now, _node.Clocks.Hybrid.Now))
+        _copies ??= new ChildCopies(_node.Shards!.Router);
+        foreach (int shard in _retired.Unneeded(layout, _directory, now, _node.Clocks.Hybrid.Now).Where(_copies.AreDurable))
             if (MetaLeader is { } node) At(node).Tell(new AdminRequest(++_nextOrder, AdminOperation.DropShard, Guid.Empty, shard), Self);
     }
 

@@ -152,6 +152,13 @@ internal sealed class ShardMap
         _ => shard,
     });
 
+    /// <summary>The map while that move was under way.</summary>
+    public ShardMap During(int move) => new(
+    [
+        .. Shards.TakeWhile(shard => shard.BornIn <= move).Select(shard => shard.LeftIn > 0 && shard.LeftIn < move ? shard
+            : new(shard.Keys, shard.BornIn == move ? ShardLife.Planned : ShardLife.Serving, shard.BornIn, shard.LeftIn == move ? move : 0)),
+    ]);
+
     public ShardMap Without(int retired) => new(Shards.SetItem(retired, Shards[retired] with { Life = ShardLife.Gone }));
 
     private ShardMap With(Func<MappedShard, MappedShard> change) => new([.. Shards.Select(change)]);

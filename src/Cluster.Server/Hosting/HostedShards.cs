@@ -164,7 +164,8 @@ internal sealed class HostedShards : NodeShards
 
             await WorkerPool.Shared.RunAsync(() =>
             {
-                if (environment.Files.FolderExists(FolderOf(shard))) SnapshotInstall.Delete(environment, FolderOf(shard));
+                if (environment.Files.FolderExists(FolderOf(shard)))
+                    environment.WithReserve(forState: true, () => SnapshotInstall.Delete(environment, FolderOf(shard)));
                 _storage.SharedWal.Release(shard);
             }).ConfigureAwait(false);
         });

@@ -34,7 +34,7 @@ internal sealed class NodeStorage : IDisposable
         Environment = environment;
         State = state;
         SharedWal = new SharedWal(environment, folder, state, shard => Path.Combine(folder, ShardFolders.NameOf(shard)));
-        Bootstrap = new BootstrapFile(environment.Files, folder);
+        Bootstrap = new BootstrapFile(environment.Files, folder) { Writing = write => environment.WithReserve(forState: true, write) };
         environment.Scrub?.Include(Path.Combine(folder, BootstrapFile.FileName), Bootstrap.RewriteIfDamaged);
     }
 

@@ -329,7 +329,7 @@ public sealed class ShardLog
             && _pins.TryClaim(oldest, segments, floor, NotePinRevoked))
         {
             _options.Environment.Files.Delete(Path.Combine(_options.Folder, new SegmentName(oldest.First, oldest.Last).HintName));
-            _options.Environment.Files.Delete(oldest.Path);
+            _options.Environment.WithReserve(forState: false, () => _options.Environment.Files.Delete(oldest.Path));
             _options.Environment.Files.SyncFolder(_options.Folder);
             oldest.Reclaimer = Reclaimer;
             // On a full disk the writes wait for that space anyway.

@@ -30,7 +30,7 @@ public sealed partial class ShardStore
         byte tag = 0)
     {
         var length = KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
-        var refusal = Judge(operations: 1, length);
+        var refusal = Judge(operations: 1, length, lacksSpace: IsShortOfSpace && IsData(key, value));
         if (key.Length > KeyOperationFormat.KeyBytesMax || value.Length > KeyOperationFormat.ValueBytesMax)
             refusal = AppendRefusal.TooLarge;
         if (refusal != AppendRefusal.None)
@@ -69,9 +69,10 @@ public sealed partial class ShardStore
         AppendKeys(term, timestamp, session, source, operations, hashes, tail: default);
 
     /// <param name="tail">A large value of the last operation. It counts as the bytes after the source.</param>
+    /// <param name="frees">Its puts only serve to remove data, so a shortage of space does not stop it.</param>
     internal AppendResult AppendKeys(
-        Term term, long timestamp, scoped in SessionWrite session,
-        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<byte> tail)
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations,
+        ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<byte> tail, bool frees = false)
     {
         ArgumentOutOfRangeException.ThrowIfZero(operations.Length);
         long length = 0;
@@ -82,7 +83,7 @@ public sealed partial class ShardStore
             length += EncodedLength(operation);
         }
 
-        var refusal = Judge(operations.Length, length);
+        var refusal = Judge(operations.Length, length, lacksSpace: IsShortOfSpace && !frees && AddsData(source, operations, tail));
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
 
@@ -133,7 +134,7 @@ public sealed partial class ShardStore
     public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write)
     {
         Invariant.Check(write.IsPresent, "only a session's reply is stored");
-        var refusal = Judge(operations: 1, 0);
+        var refusal = Judge(operations: 1, 0, lacksSpace: !HasHeadroom);
         // These records change no keys, so the overlay does not count them.
         if (refusal == AppendRefusal.None && _state.Sessions.PendingCount >= _options.PendingOperationsMax)
             refusal = AppendRefusal.PendingFull;
@@ -272,10 +273,30 @@ public sealed partial class ShardStore
         : KeyOperationWriter.Length(operation.KeyLength, 0, 0);
 
     /// <summary>The commit or flush backlog of a healthy log is near its limit, so writes may soon be rejected. Owner only.</summary>
-    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null, Shortage: null };
+    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null };
+
+    internal bool IsShortOfSpace => Log.Shortage is not null;
+
+    /// <inheritdoc cref="SpaceGuard.HasHeadroom"/>
+    internal bool HasHeadroom => _options.Log.Environment.Space?.HasHeadroom != false;
+
+    /// <summary>Only such a record is refused below the low watermark: what frees space must not need it.</summary>
+    internal static bool AddsData(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<byte> tail = default)
+    {
+        foreach (ref readonly var one in operations)
+        {
+            if (one.Kind == KeyOperationKind.Put && IsData(source.Slice(one.KeyOffset, one.KeyLength), ValueOf(one, source, tail)))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static bool IsData(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        !PageKey.IsMarker(key) && !key.SequenceEqual(MoveMark.Key) && DatabaseEntry.Of(key, value) is null;
 
     /// <summary>Checks whether a client's record must be rejected, before anything is appended.</summary>
-    private AppendRefusal Judge(int operations, long payloadLength)
+    private AppendRefusal Judge(int operations, long payloadLength, bool lacksSpace = false)
     {
         // Assume the longest stamp, so that the size limit does not depend on the session.
         var recordLength = payloadLength + RecordFormat.HeaderBytes + RecordStamp.BytesMax;
@@ -284,7 +305,7 @@ public sealed partial class ShardStore
         var refusal = LogRefusal();
         if (refusal != AppendRefusal.None)
             return refusal;
-        if (Log.Shortage != null)
+        if (lacksSpace)
             return AppendRefusal.DiskFull;
         // A leader holds writes while the store is congested, and cannot know their size before. So any record fits until then.
         var hasRoom = _state.Overlay.HasRoom(operations, recordLength) || !_state.Overlay.IsNearlyFull;

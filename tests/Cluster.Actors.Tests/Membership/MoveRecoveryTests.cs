@@ -35,7 +35,7 @@ public sealed class MoveRecoveryTests
                 {
                     Assert.True(marks[child].Phase == Open || (marks[child].Phase == Ready && content.Map.IsMoving));
                     Assert.Equal(phases[child] is None or Filling, MoveRecovery.IsEmptied(content, child, phases[child]));
-                    Assert.Equal(phases[child] is None or Filling, MoveRecovery.TextOf(content, plan.Shards[child + 1]) is ['L', 'O', ..]);
+                    Assert.Equal(phases[child] is None or Filling, plan.Shards[child + 1].FilledFrom is [0]);
                 }
 
                 Assert.All(marks.Index(), mark => Assert.Null(MoveRecovery.MarkFor(content, mark.Index, mark.Item, 10)));
@@ -54,6 +54,23 @@ public sealed class MoveRecoveryTests
         Assert.Equal(2, Plan(Split, survivors: 2, Paused, Filling, Filling).Content.Placements[0].Length);
         var refused = Assert.Throws<RecoveryRefusedException>(() => Plan(Split, survivors: 3, Sealed, Filling, Ready));
         Assert.Contains("also give up one of node-2, node-3", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_partial_child_goes_on_where_its_parent_is_and_is_lost_without_one()
+    {
+        var voters = First.Placements[0];
+        var topology = First with { Layout = new ShardLayout(Split.Finished), Placements = [voters, voters, voters] };
+        SurvivorReport[] reports =
+            [new(voters[0], topology, [Held(1, Open), Held(2, Filling)]), new(voters[1], topology, [Held(0, Sealed)])];
+        var plan = RecoveryPlan.Make(reports, [.. First.Nodes.Skip(2).Select(node => node.Name)]);
+        Assert.Equal([voters[1], voters[0], voters[1]], plan.Content.Placements.Select(one => one.Single()));
+        Assert.StartsWith("is filled again", MoveRecovery.TextOf(plan.Content, plan.Shards[3]), StringComparison.Ordinal);
+
+        plan = RecoveryPlan.Make(reports[..1], [.. First.Nodes.Skip(1).Select(node => node.Name)]);
+        Assert.StartsWith("LOST", MoveRecovery.TextOf(plan.Content, plan.Shards[3]), StringComparison.Ordinal);
+
+        HeldShard Held(int shard, MovePhase phase) => new(shard, 1, 5, 5, 1, true, voters) { Phase = phase };
     }
 
     /// <summary>No survivor has the meta shard.</summary>

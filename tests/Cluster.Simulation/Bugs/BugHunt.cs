@@ -38,7 +38,7 @@ internal static class BugHunt
             Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
         options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
         options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
-        options = options with { Moves = MoveBugs.Includes(options.SeamBug) };
+        options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {
@@ -48,6 +48,7 @@ internal static class BugHunt
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
             (_, SeamBug.ReadAfterSeal) =>
                 options with { Reads = ReadMode.Lease, Scenario = Scenario.Scripted, Script = Script.Of(StaleRead.AfterSplit) },
+            (_, SeamBug.MarkNeedsSpace) => options with { Scenario = Scenario.Scripted, Script = Script.Of(FullDiskTests.FillDuringMove) },
             (_, SeamBug.RenameMissed) => options with { Renames = true },
             (_, SeamBug.OwnersCollide) => options with { Shards = 2 },
             (_, SeamBug.MarkersDropped) => options with { HasSmallPages = true },

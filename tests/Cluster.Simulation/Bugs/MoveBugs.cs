@@ -20,8 +20,9 @@ internal sealed class MoveBugs(SeamBug bug)
     /// <summary>The records that the replay gets only after the scan, by the LSN before them.</summary>
     private readonly SortedDictionary<long, byte[]> _withheld = [];
     private bool _isScanning;
+    private Storage.Log.ShardLog? _stalled;
 
-    public static bool Includes(SeamBug bug) => bug is >= SeamBug.SealBeforeSession and <= SeamBug.SessionOfParentAccepted;
+    public static bool Includes(SeamBug bug) => bug is >= SeamBug.SealBeforeSession and <= SeamBug.MarkNeedsSpace;
 
     public void Completing(ClientBatch client, NodeProcess process)
     {
@@ -60,6 +61,13 @@ internal sealed class MoveBugs(SeamBug bug)
                 var watch = Writable(batch.Value(0))[(TransactionReader.HeaderBytes + sizeof(int))..];
                 BinaryPrimitives.WriteInt64LittleEndian(watch, BinaryPrimitives.ReadInt64LittleEndian(watch) | gate.WatchTag);
                 break;
+            case (SeamBug.ParentDroppedEarly, _) when gate.Mark is { Phase: MovePhase.Open } open:
+                gate.Mark = open with { Sequence = 0 };
+                break;
+            case (SeamBug.MarkNeedsSpace, Wake or CommandBatch) when gate.Phase is MovePhase.Moving or MovePhase.Paused:
+                if (replica.Local.Store.Log is { Stall: null, Shortage: { } shortage } log)
+                    PrivateState.SetStall(_stalled = log, shortage);
+                break;
             case (SeamBug.MarkersDropped, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Filling } request:
                 DropMarkers(request.Body.Span);
                 break;
@@ -82,6 +90,9 @@ internal sealed class MoveBugs(SeamBug bug)
 
     public void AfterMessage(SimulatedReplica replica)
     {
+        if (_stalled is not null)
+            PrivateState.SetStall(_stalled, null);
+        _stalled = null;
         if (GateOf(replica) is not { } gate || !replica.Core!.IsLeading)
             return;
         var queue = replica.Process.Router.QueueOf(replica.Shard.Id);

@@ -163,4 +163,10 @@ internal enum SeamBug : byte
 
     /// <summary>Moves: a child takes a named write of a session that its parent knew.</summary>
     SessionOfParentAccepted,
+
+    /// <summary>M34: a parent is dropped once a majority of each child has the copy.</summary>
+    ParentDroppedEarly,
+
+    /// <summary>Moves: below the low watermark, a parent refuses the mark that would end the move.</summary>
+    MarkNeedsSpace,
 }

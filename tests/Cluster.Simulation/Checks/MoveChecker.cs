@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
@@ -6,12 +7,15 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Checks;
 
-/// <summary>M30 to M33, on the committed logs. It replays them by the formats' pages, and shares no code with the copy.</summary>
+/// <summary>M30 to M34, on the committed logs. It replays them by the formats' pages, and shares no code with the copy.</summary>
 internal sealed class MoveChecker(SimulatedWorld world)
 {
     private readonly Dictionary<int, MoveMark> _marks = [];
     private readonly Dictionary<int, ReplicationSlot[]> _feedsAtSeal = [];
     private readonly HashSet<string> _values = [];
+    private readonly Dictionary<int, Lsn> _readyAt = [];
+    private readonly Dictionary<(int Shard, Guid Node), Lsn> _everSynced = [];
+    private readonly HashSet<int> _released = [];
     private readonly RestoreChecker _restores = new(world);
 
     private sealed record Stored(byte[] Value, long ExpiresAt, byte Tag);
@@ -52,6 +56,7 @@ internal sealed class MoveChecker(SimulatedWorld world)
             world.Fail($"shard {shard.Id} has created a slot after its pause, where the driver had counted them");
         if (mark.Phase == MovePhase.Ready)
         {
+            _readyAt[shard.Id] = record.Lsn;
             CheckCopy(map, shard);
             CheckFeeds(map, shard, record.Lsn);
         }
@@ -70,6 +75,29 @@ internal sealed class MoveChecker(SimulatedWorld world)
         var map = world.Moves!.Layout.Map;
         if (map.Is(shard, ShardLife.Serving) && !map.Parents.Any(IsSealed))
             world.Fail($"a command of shard {shard} is sent away before the seal is committed");
+    }
+
+    public void AfterMessage(SimulatedReplica replica)
+    {
+        if (replica.Core?.Flushed is { } flushed && flushed > _everSynced.GetValueOrDefault((replica.Shard.Id, replica.Node.Id)))
+            _everSynced[(replica.Shard.Id, replica.Node.Id)] = flushed;
+    }
+
+    public bool IsReleased(int parent) => _released.Contains(parent);
+
+    /// <summary>M34: a node would drop the parent. Each child must have had a configuration whose voters all synced the copy.</summary>
+    public void Released(int parent)
+    {
+        world.Coverage.ParentsReleased += _released.Add(parent) ? 1 : 0;
+        foreach (int child in world.Moves!.Layout.Map.ChildrenOf(parent))
+        {
+            var (log, lsn) = (world.Shards[child].Checker.Committed, _readyAt[child]);
+            while (log[lsn].Configuration.Voters.Any(voter => _everSynced.GetValueOrDefault((child, voter.Node)) < _readyAt[child]))
+            {
+                if ((lsn = lsn.Next) > log.Last.Lsn)
+                    world.Fail($"shard {parent} is dropped while a voter of shard {child} lacks the copy");
+            }
+        }
     }
 
     public void Ended(ShardMap map, bool isFinished)

@@ -244,6 +244,7 @@ internal sealed class ClientPool
         if (_world.Options.Scenario == Scenario.Transfers
             || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP" or "SESSIONMOVED"))
             _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
+        _world.Coverage.WritesWithoutSpace += error.StartsWith("MISCONF the disk", StringComparison.Ordinal) ? 1 : 0;
         _world.Coverage.SessionGaps += code == "SESSIONGAP" ? 1 : 0;
         _world.Coverage.SessionsMoved += code == "SESSIONMOVED" ? 1 : 0;
         _world.Coverage.PoliciesImpossible += code == "NOREPLICAS" ? 1 : 0;

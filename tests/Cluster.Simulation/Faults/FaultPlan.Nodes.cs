@@ -118,6 +118,24 @@ internal sealed partial class FaultPlan
         world.Loop.After(random.Between(200_000, 4_000_000), () => node.Disk.Slowness = 1);
     }
 
+    /// <summary>Replicas have the same data, so their disks often fill together.</summary>
+    private void FillDisks()
+    {
+        world.Clients.Burst();
+        foreach (var node in random.Chance(0.4) ? Nodes : [Victim()])
+        {
+            world.Coverage.FullDisks++;
+            long free = random.Chance(0.5) ? 0 : random.Between(0, SimulatedDisk.Limits.HighBytes);
+            world.Trace(node, $"its disk has {free} bytes left");
+            node.Disk.LeaveFree(free);
+
+            // The other program may also take what the reserve gives up.
+            for (int i = random.Chance(0.3) ? 30 : 0; i > 0; i--)
+                Later(i * 30_000, () => node.Disk.LeaveFree(0));
+            Later(random.Between(1_000_000, 6_000_000), () => node.Disk.LeaveFree(null));
+        }
+    }
+
     private void HangDisk(SimulatedNode node)
     {
         world.Coverage.HungDisks++;

@@ -86,6 +86,8 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
 
         for (int i = 0; world.Settings.SharesSyncs && i < 2; i++)
             Later(random.Between(0, duration), CutPowerInSharedSync);
+        for (int i = 0; world.Settings.FillsDisks && i < 3; i++)
+            Later(random.Between(0, duration), FillDisks);
         Later(random.Between(0, 2_000_000), () => Repeat(Strike));
     }
 

@@ -39,6 +39,8 @@ internal sealed class NodeProcess
         var cache = new Cluster.Storage.Keys.CollectionCache(8 << 10, 32 << 10);
         var scrub = world.Settings.DamagesFiles ? new Scrub(node.Clock, 1 << 20, TimeSpan.FromSeconds(3)) : null;
         var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache, Scrub = scrub };
+        if (world.Settings.FillsDisks)
+            environment = environment with { Space = node.Disk.OpenGuard(environment) };
         StateFile = NodeStateFile.Open(SimulatedDisk.Folder, environment, node.Id);
         world.Bugs?.Starting(node);
         var wal = world.Settings.SharesSyncs ? NewSharedWal(environment) : null;
@@ -51,7 +53,7 @@ internal sealed class NodeProcess
         AddShards();
         _mover = world.Moves is null ? null : new SimulatedMover(world, this, _directory);
         _directory.Shares.Limit = world.Settings.Limit;
-        _ticker = new ShardTicker(node.Clock, world.Settings.Shards.TickInterval);
+        _ticker = new ShardTicker(node.Clock, world.Settings.Shards.TickInterval, environment.Space);
         _transfers = new NodeTransfers(node.Clock, _threads);
         Clocks = StartClocks();
         var interval = TimeSpan.FromMicroseconds(DrawnSettings.HeartbeatMicros);

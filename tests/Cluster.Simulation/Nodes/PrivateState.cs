@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Shards;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
@@ -16,6 +17,9 @@ internal static class PrivateState
     /// <summary>Null while the store is not open.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_store")]
     public static extern ref ShardStore? StoreOf(LocalShard shard);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_store")]
+    public static extern ref ShardStore StoreOf(OfflineReplica replica);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_floor")]
     public static extern ref long FloorOf(ReplicationSlotHistory slots);
@@ -48,6 +52,10 @@ internal static class PrivateState
         object buffer = typeof(ShardLog).GetField("_buffer", Fields)!.GetValue(log)!;
         buffer.GetType().GetMethod("Clear")!.Invoke(buffer, null);
     }
+
+    /// <summary>Makes the store refuse every append, or with null ends that.</summary>
+    public static void SetStall(ShardLog log, Exception? cause) =>
+        typeof(LogWriter).GetField("_stall", Fields)!.SetValue(typeof(ShardLog).GetField("_writer", Fields)!.GetValue(log), cause);
 
     public static void ClearDictionaries(object owner)
     {

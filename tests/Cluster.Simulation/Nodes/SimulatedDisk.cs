@@ -21,6 +21,7 @@ internal sealed class SimulatedDisk : ICrashPoints
     private SimulatedFileLayer? _afterCrash;
     private int _boots = 1;
     private bool _isWorking;
+    private long? _capacity;
 
     public SimulatedDisk(SimulatedWorld world, SimulationRandom random, Guid node)
     {
@@ -29,6 +30,8 @@ internal sealed class SimulatedDisk : ICrashPoints
         Files.SyncFolder("/");
         NodeStateFile.Create(Offline(), Folder, node, SimulatedWorld.FirstLineage.ClusterId, new Dictionary<int, ShardReplicaState>());
     }
+
+    public static SpaceLimits Limits { get; } = new() { LowBytes = 96 << 10, HighBytes = 128 << 10, ReserveBytes = 128 << 10 };
 
     public SimulatedFileLayer Files { get; private set; } = new();
 
@@ -81,13 +84,24 @@ internal sealed class SimulatedDisk : ICrashPoints
     /// <summary>For tools that run while the node is down.</summary>
     public StorageEnvironment Offline() => Environment(new ImmediateScheduler(), new NodeClock(_world.Loop, _random));
 
+    /// <summary>Another program takes all but these bytes, or with null gives its space back. Deleted files make room.</summary>
+    public void LeaveFree(long? bytes) => _capacity = Files.UsedBytes + bytes;
+
+    public SpaceGuard OpenGuard(StorageEnvironment environment)
+    {
+        Files.FreeSpace = FreeBytes();
+        var guard = SpaceGuard.Open(Folder, Limits, environment);
+        Files.FreeSpace = long.MaxValue;
+        return guard;
+    }
+
     /// <summary>Faults strike only in here, so the checks can read the files undisturbed.</summary>
     public void WithFaults<T>(T state, Action<T> work)
     {
         Files.Fault = FailsNextSync || OperationsUntilCrash > 0 || BeforeOperation is not null ? Inject : null;
-        _isWorking = true;
+        (Files.FreeSpace, _isWorking) = (FreeBytes(), true);
         work(state);
-        (Files.Fault, _isWorking) = (null, false);
+        (Files.Fault, Files.FreeSpace, _isWorking) = (null, long.MaxValue, false);
     }
 
     public void Reached(string name)
@@ -106,7 +120,8 @@ internal sealed class SimulatedDisk : ICrashPoints
     }
 
     public void Heal() =>
-        (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt, BeforeOperation) = (1, 0, false, 0, null, null);
+        (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt, BeforeOperation, _capacity) =
+            (1, 0, false, 0, null, null, null);
 
     /// <summary>A copy in which the kernel has written back the shard's files that a process was about to sync when it died.</summary>
     public SimulatedFileLayer AfterWriteBack(ShardGroup shard)
@@ -123,6 +138,8 @@ internal sealed class SimulatedDisk : ICrashPoints
 
     /// <summary>A sync that was interrupted before a file was damaged does not stand for the sync of its repair.</summary>
     public void ForgetInterruptedSync(string path) => _interruptedSyncs.Remove(path);
+
+    private long FreeBytes() => _capacity is { } bytes ? Math.Max(0, bytes - Files.UsedBytes) : long.MaxValue;
 
     private SimulatedFileLayer LosePower()
     {

@@ -5,25 +5,31 @@ using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Nodes;
 
-/// <summary>Replaces the actor around the product's <see cref="MoveDriver"/>. A deposed driver often goes on for a while.</summary>
+/// <summary>Replaces the actor around the product's <see cref="MoveDriver"/>. It also asks whether parents may go.</summary>
 internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, ShardDirectory directory) : IShardJournal
 {
+    private readonly ChildCopies _copies = new(process.Router);
     private (int Move, MoveClient Client)? _driver;
+    private ShardLeadership? _leadership;
 
     private SimulatedNode Node => process.Node;
 
     public void Review()
     {
-        var layout = Node.Layout!;
-        var leader = layout.Map.IsMoving ? directory[layout.Map.Parents[0]].Leadership.Leader : Guid.Empty;
-        if (_driver is var (move, client) && (move != layout.Map.Moves || (leader is not null && leader != Node.Id)))
+        var (map, checker) = (Node.Layout!.Map, world.Moves!.Checker);
+        if (_driver is var (move, client) && (!map.IsMoving || move != map.Moves))
         {
             world.Loop.After(world.Faults.Sometimes(0.5) ? world.Random.Around(500_000) : 0, client.Stop);
-            _driver = null;
+            (_driver, _leadership) = (null, null);
         }
 
-        if (_driver is null && leader == Node.Id)
-            _ = RunAsync(layout);
+        if (map.IsMoving && directory[map.Parents[0]].Leadership is var now && now.Leader == Node.Id && now != _leadership)
+            _ = RunAsync(Node.Layout, _leadership = now);
+        foreach (int parent in map.Running.Where(shard => map.Is(shard, ShardLife.Retired) && !checker.IsReleased(shard)))
+        {
+            if (directory[parent].State == ShardState.Leading && _copies.AreDurable(parent))
+                checker.Released(parent);
+        }
     }
 
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
@@ -32,23 +38,30 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
         world.Trace(Node, $"{ShardJournal.TextOf(template, fields)}");
     }
 
-    private async Task RunAsync(ShardLayout first)
+    private async Task RunAsync(ShardLayout first, ShardLeadership leadership)
     {
-        var client = new MoveClient(
-            process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next)));
+        var client = _driver?.Client ?? new MoveClient(
+            process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next))) { Journal = this };
         _driver = (first.Map.Moves, client);
         world.Coverage.Drivers++;
         try
         {
             var driver = new MoveDriver(
                 client, first.Map, () => Node.Layout!.Map.Moves == first.Map.Moves ? Node.Layout : first,
-                () => directory[first.Map.Parents[0]].Leadership.Leader == Node.Id, world.Moves!.Settings, this);
+                () => directory[first.Map.Parents[0]].Leadership == leadership, world.Moves!.Settings, this)
+            {
+                RecordReason = async reason =>
+                {
+                    await client.PauseAsync(TimeSpan.FromMicroseconds(world.Random.Around(100_000))).ConfigureAwait(false);
+                    world.Moves.Refused(first.Map.Moves, reason);
+                },
+            };
             string? cancellation = await driver.RunAsync().ConfigureAwait(false);
             world.Loop.After(world.Random.Around(20_000), new Step(process, () => world.Moves.Ended(first.Map.Moves, cancellation)));
         }
         catch (OperationCanceledException)
         {
-            _driver = _driver?.Client == client ? null : _driver;
+            _leadership = _driver?.Client == client && _leadership == leadership ? null : _leadership;
         }
         catch (Exception failure)
         {

@@ -143,6 +143,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         Checker.AfterMessage(this);
         if (Process.CellOf(Shard).Rest is { } rest && !ReferenceEquals(rest, restBefore))
             Shard.Checker.Rests.Published(this, rest);
+        _world.Moves?.Checker.AfterMessage(this);
         _world.Bugs?.AfterMessage(this);
         _world.Mix(this);
         Current = null;

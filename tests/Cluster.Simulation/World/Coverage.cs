@@ -41,7 +41,7 @@ internal sealed class Coverage
     // Faults.
     public long Faults, MessagesLost, MessagesDuplicated, Partitions, OneWayPartitions, Splits;
     public long Crashes, CrashesOfAll, CrashesInFileOperations, Pauses, Suspensions, LateTicks, ActorRestarts, NodesLeft;
-    public long SlowDisks, HungDisks, SyncFailures, WorkersBusy, FoldersLost;
+    public long SlowDisks, HungDisks, FullDisks, WritesWithoutSpace, SyncFailures, WorkersBusy, FoldersLost;
     public long BitsFlipped, BlocksZeroed, RepairAnswers, LiveValueAnswers, RecordsWanted, DamagedFoldersGivenUp;
 
     // Power losses at the steps of the shared WAL.
@@ -50,6 +50,7 @@ internal sealed class Coverage
 
     // Moves.
     public long MovesFinished, MovesCancelled, Joins, Drivers, CopiesBroken, PausesUndone, KeysMoved, BatchesResubmitted, SessionsMoved;
+    public long MovesWithoutSpace, ParentsReleased;
     public long Renames, RestoresBeforeMove, RestoresAfterMove;
 
     // Leadership and membership.

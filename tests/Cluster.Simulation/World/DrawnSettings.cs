@@ -34,6 +34,7 @@ internal sealed class DrawnSettings
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
         _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
+        FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
         _timelineEntriesMax = random.Chance(0.3) ? 2 : 1024;
         _segmentBytes = options.SegmentBytes ?? random.Between(4, 16) << 10;
@@ -87,6 +88,8 @@ internal sealed class DrawnSettings
     public bool ArchivesRests { get; }
 
     public bool DamagesFiles { get; }
+
+    public bool FillsDisks { get; }
 
     public bool SharesSyncs { get; }
 

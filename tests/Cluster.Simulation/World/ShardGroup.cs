@@ -61,6 +61,11 @@ internal sealed class ShardGroup
             _world.NodeOf(member.Node).Find(this)?.Core is { } core
             && (core.Leader, core.Term, core.Commit, core.Flushed) == (leader.Leader, leader.Term, leader.Last, leader.Last));
 
+    /// <summary>Progress: every member also tells its node that it serves and takes writes.</summary>
+    public bool AllServe => HasConverged && Leader!.Core!.Configuration is var members && members.Voters.Concat(members.Learners).All(
+        member => _world.NodeOf(member.Node).Process!.CellOf(this)
+            is { State: ShardState.Leading or ShardState.Replicating, IsStale: false, IsDiverged: false, IsDiskFull: false });
+
     public static string Text(Configuration configuration) =>
         $"voters {string.Join(' ', configuration.Voters.Select(Text))} learners {string.Join(' ', configuration.Learners.Select(Text))}";
 
@@ -68,7 +73,8 @@ internal sealed class ShardGroup
         $"\n  shard {ShardId.TextOf(Id)} node {node.Index} " + (node.Find(this)?.Core is not { } core
             ? "not open"
             : $"{core.Role} incarnation {core.Incarnation} term {core.Term} leader {SimulatedWorld.NameOf(core.Leader)} "
-                + $"last {core.Last} flushed {core.Flushed} commit {core.Commit} {Text(core.Configuration)}")));
+                + $"last {core.Last} flushed {core.Flushed} commit {core.Commit} {Text(core.Configuration)}"
+                + $" {node.Process!.CellOf(this).State}{(node.Process.CellOf(this).IsDiskFull ? ", disk full" : "")}")));
 
     private static string Text(Member member) => $"{SimulatedWorld.IndexOf(member.Node)}/{member.Incarnation}";
 }

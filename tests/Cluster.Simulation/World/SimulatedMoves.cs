@@ -25,7 +25,8 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
     /// <summary>Null in a run without renames.</summary>
     public RenamingClient? Renamer { get; } = world.Options.Renames ?? random.Chance(0.5) ? new(world, random.Fork()) : null;
 
-    public bool IsSettled => !Layout.Map.IsMoving && Array.TrueForAll(world.Nodes, node => node.Layout == Layout);
+    public bool IsSettled => !Layout.Map.IsMoving && Array.TrueForAll(world.Nodes, node => node.Layout == Layout)
+        && Layout.Map.Running.Except(Layout.Map.Serving).All(Checker.IsReleased);
 
     public void Start()
     {
@@ -44,6 +45,16 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
         Publish(new ShardLayout(planned, BytesPerSecond: bytesPerSecond));
     }
 
+    /// <summary>A driver is about to cancel the move.</summary>
+    public void Refused(int move, string reason)
+    {
+        bool lacksSpace = world.Settings.FillsDisks && reason.Contains("MISCONF") && reason.Contains("disk");
+        if (Layout.Map.IsMoving && Layout.Map.Moves == move && !lacksSpace && !IsExpected(reason))
+            world.Fail($"move {move} is cancelled: {reason}");
+        world.Coverage.MovesWithoutSpace += lacksSpace ? 1 : 0;
+        Cancel(move, reason);
+    }
+
     /// <summary>A driver tells the outcome. It may be a deposed one, and late.</summary>
     public void Ended(int move, string? cancellation)
     {
@@ -51,8 +62,8 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
             return;
         world.Trace($"move {move} has ended: {cancellation ?? "finished"}");
         Checker.Ended(Layout.Map, isFinished: cancellation is null);
-        if (cancellation is not null && !IsExpected(cancellation))
-            world.Fail($"move {move} is cancelled: {cancellation}");
+        if (cancellation is not null && Layout.Cancellation.Length == 0)
+            world.Fail($"move {move} is cancelled before the topology has a reason");
         world.Coverage.MovesFinished += cancellation is null ? 1 : 0;
         world.Coverage.MovesCancelled += cancellation is null ? 0 : 1;
         Publish(new ShardLayout(cancellation is null ? Layout.Map.Finished : Layout.Map.WithMoveCancelled()));
@@ -66,13 +77,13 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
 
     /// <summary>A MOVE or SWAPDB needs two databases that a move may part, and flushes or faults may break every copy.</summary>
     private bool IsExpected(string cancellation) =>
-        Layout.Cancellation.Length > 0 || cancellation.Contains("before its driver changed") || cancellation.Contains("renamed or moved")
+        Layout.Cancellation.Length > 0 || cancellation.Contains("renamed or moved")
         || cancellation.Contains("'s MOVE has") || cancellation.Contains("'s SWAPDB has") || cancellation.Contains("has broken");
 
     private void Plan()
     {
         var map = Layout.Map;
-        if (!world.Faults.IsActive || map.Moves == MovesMax)
+        if (!world.Faults.IsActive || map.Moves == MovesMax || world.Options.Script is not null)
             return;
         // Database 2 may get a shard of its own.
         int apart = random.Chance(0.3) ? 1 << 2 : 0, shards = (int)random.Between(1, apart == 0 ? 3 : 2);
@@ -89,13 +100,13 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
         world.AddShards(planned.Shards.Length);
         Publish(new ShardLayout(planned, IsForced: random.Chance(0.5), BytesPerSecond: random.Chance(0.2) ? 20_000 : 0));
         if (random.Chance(0.2))
-            world.Loop.After(random.Around(1_500_000), () => Cancel(planned.Moves));
+            world.Loop.After(random.Around(1_500_000), () => Cancel(planned.Moves, "the operator has cancelled it"));
     }
 
-    private void Cancel(int move)
+    private void Cancel(int move, string reason)
     {
         if (Layout.Map.IsMoving && Layout.Map.Moves == move)
-            Publish(Layout with { Cancellation = "the operator has cancelled it" });
+            Publish(Layout with { Cancellation = reason });
     }
 
     private void Publish(ShardLayout layout)

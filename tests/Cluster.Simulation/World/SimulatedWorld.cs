@@ -237,7 +237,7 @@ internal sealed class SimulatedWorld : IDisposable
         long backOff = Nodes.SelectMany(static node => node.Replicas)
             .Max(replica => replica.Node.Clock.ToVirtualTime(PrivateState.ReopensAt(replica.Host)) - Loop.Now);
         long limit = Math.Max(RecoveryMicros, Math.Min(backOff, BackOffMicrosMax) + RecoveryMicros / 2);
-        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.HasConverged) || Faults.Damage.Describe() != ""
+        while (!Clients.AllServed || !Array.TrueForAll(Shards, static shard => shard.AllServe) || Faults.Damage.Describe() != ""
             || Moves is { IsSettled: false })
         {
             if (Faults.QuietMicros >= limit)

@@ -102,6 +102,9 @@ internal sealed record SimulationOptions
     /// <summary>Not in a run with an unsafe recovery, whose operator would have to repair the files first.</summary>
     public bool? DamagesFiles { get; init; }
 
+    /// <summary>Nodes guard their space, and disks fill up. Null: in four of eleven seeds with all faults.</summary>
+    public bool? FillsDisks { get; init; }
+
     /// <summary>Strings of a few words count as large, and so does every removed range.</summary>
     public bool? HasSmallPages { get; init; }
 

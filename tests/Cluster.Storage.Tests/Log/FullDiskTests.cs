@@ -21,8 +21,6 @@ public sealed class FullDiskTests
         bench.Files.FreeSpace = 19_999;
         NextSecond(bench);
         Assert.Equal(AppendRefusal.DiskFull, Put(store).Refusal);
-        Assert.Equal(AppendRefusal.DiskFull, store.AppendDelete(new Term(1), 0, session: default, "k"u8).Refusal);
-        Assert.Equal(AppendRefusal.DiskFull, store.AppendFlushKeys(new Term(1), 0, session: default).Refusal);
         Assert.Contains("no space", store.Log.Shortage!.Message, StringComparison.Ordinal);
 
         // Nothing has failed: control records are still written, and reads still work.
@@ -33,6 +31,8 @@ public sealed class FullDiskTests
         bench.Scheduler.RunAll();
         Assert.Equal(new Lsn(3), store.FlushedLsn);
         Assert.True(store.Find("k"u8).Found);
+        Assert.True(store.AppendDelete(new Term(1), 0, session: default, "k"u8).Appended);
+        Assert.True(store.AppendFlushKeys(new Term(1), 0, session: default).Appended);
 
         bench.Files.FreeSpace = 39_000;
         NextSecond(bench);
@@ -91,7 +91,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_backlog_of_client_writes_does_not_use_the_reserve()
+    public void A_backlog_that_the_reserve_cannot_hold_does_not_use_it()
     {
         var bench = Guarded(100_000);
         bench.Open().AppendFlushed(3);

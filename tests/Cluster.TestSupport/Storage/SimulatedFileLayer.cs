@@ -37,6 +37,9 @@ public sealed class SimulatedFileLayer : IFileLayer
     /// <summary>The number of file syncs so far.</summary>
     public int SyncCount { get; private set; }
 
+    /// <summary>Of all files that have a name.</summary>
+    public long UsedBytes => _root.Bytes;
+
     public bool IsHalted => _halted;
 
     /// <summary>The machine stops: every later call throws <see cref="SimulatedCrashException"/>.</summary>

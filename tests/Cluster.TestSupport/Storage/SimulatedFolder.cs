@@ -22,6 +22,8 @@ internal sealed class SimulatedFolder
 
     public IEnumerable<KeyValuePair<string, object>> Entries => _seen;
 
+    public long Bytes => _seen.Values.Sum(static node => node is SimulatedFile file ? file.Length : ((SimulatedFolder)node).Bytes);
+
     public object? Find(ReadOnlySpan<char> name) =>
         _seen.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out var node) ? node : null;
 

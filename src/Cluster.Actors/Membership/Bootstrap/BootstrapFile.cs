@@ -26,6 +26,9 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     private BootstrapState? _stored;
     private bool _hasFailed;
 
+    /// <summary>Runs each write. A node gives it the reserve, because a topology may end a move or drop a shard.</summary>
+    internal Action<Action> Writing { get; init; } = static write => write();
+
     /// <summary>After a failed save this is the state from before it: the file may show the new one, which a power loss can undo.</summary>
     public BootstrapState Load()
     {
@@ -93,7 +96,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
             _hasFailed = true;
             try
             {
-                StateFile.Replace(files, _path, bytes);
+                Writing(() => StateFile.Replace(files, _path, bytes));
             }
             catch (StorageException) when (state.SupersededBy is { } newer)
             {

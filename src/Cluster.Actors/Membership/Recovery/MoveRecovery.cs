@@ -8,7 +8,7 @@ namespace Cluster.Actors.Membership.Recovery;
 /// What an unsafe recovery does to a move (docs/operations/repair.md#during-a-change-of-the-shards). The replicas that go on alone may
 /// have lost marks. They get marks that agree with one outcome, and the move's driver reaches that outcome once the nodes run. Pure.
 /// Invariants:
-/// V1 No child serves a partial copy. One that must serve without its Ready mark is emptied, and reported as lost.
+/// V1 No child serves a partial copy. One that must serve without its Ready mark is emptied, and filled from its parents (M34).
 /// V2 The topology has the outcome: the move is undone if it has a cancellation, and finished otherwise. So a recovery can be resumed.
 /// </summary>
 internal static class MoveRecovery
@@ -36,7 +36,7 @@ internal static class MoveRecovery
     /// <summary>V1.</summary>
     public static bool IsEmptied(TopologyContent content, int shard, MovePhase phase) =>
         shard >= 0 && content.Map[shard].BornIn > 0 && !ArchivedPhase.IsPastCopy(phase)
-        && (content.Map.Is(shard, ShardLife.Serving) || (content.Map.Is(shard, ShardLife.Planned) && !IsUndone(content)));
+        && !(content.Map.Is(shard, ShardLife.Planned) && IsUndone(content));
 
     /// <summary>The mark that a replica needs to go on alone; null if it keeps its own.</summary>
     /// <param name="lsn">That the mark would get.</param>
@@ -62,10 +62,12 @@ internal static class MoveRecovery
             return outcome.Fate == ShardRecoveryKind.KeepsQuorum
                 ? "is dropped; it never served"
                 : "is dropped; MAY BE LOST: all writes that it acknowledged, if it began to serve on the nodes that are given up";
-        return outcome.Replica is { } replica && IsEmptied(content, shard, replica.Phase)
-            ? $"LOST: the survivors have only a part of its copy, so it restarts without keys ({map[shard].Keys}). "
-                + "Its SQLite databases, buckets and journals may be incomplete"
-            : null;
+        if (outcome.FilledFrom is not { } parents) return null;
+        string lost = string.Join(", ", map.ParentsOf(shard).Except(parents));
+        return lost.Length == 0
+            ? $"is filled again from old shard {string.Join(", ", parents)}; MAY BE LOST: all writes that the survivors do not have there"
+            : $"LOST: its keys from old shard {lost}. The survivors have no whole copy of it ({map[shard].Keys}), and its node lacks "
+                + "that shard. Its SQLite databases, buckets and journals may be incomplete";
     }
 
     /// <summary>For the operator. Null if no move is under way.</summary>
@@ -82,7 +84,5 @@ internal static class MoveRecovery
         map.Shards.Where(shard => shard.LeftIn == map.Moves).Select(static shard => shard.Life).ToHashSet() is not { Count: 1 } lives
         || !lives.Contains(ShardLife.Retired)
             ? null
-            : new ShardMap([.. map.Shards.Select(shard => shard.BornIn == map.Moves ? shard with { Life = ShardLife.Planned }
-                : shard.LeftIn == map.Moves ? shard with { Life = ShardLife.Serving }
-                : shard)]);
+            : map.During(map.Moves);
 }

@@ -17,6 +17,7 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     private readonly NodeStateFile _node;
     private readonly int _shard;
     private readonly ShardStore _store;
+    private readonly SemaphoreSlim _written = new(0);
     private bool _closed;
 
     private OfflineReplica(NodeStateFile node, int shard, string folder, StorageEnvironment environment, bool create)
@@ -73,10 +74,15 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     /// Durably makes this replica the only voter. A crash leaves it unchanged, or with a higher term and an incarnation that no
     /// configuration names. The step must then be repeated before the node runs (<see cref="BootstrapState.Recovering"/>).
     /// </summary>
-    public void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now) => BecomeSoleVoter(firstVoters, now, content: null);
+    public void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now) =>
+        BecomeSoleVoter(firstVoters, now, content: null, open: static _ => null);
+
+    /// <summary>Whether it has only a part of a move's copy, in a shard that must have all.</summary>
+    internal bool IsPartial(TopologyContent content) => MoveRecovery.IsEmptied(content, _shard, StoredMark.Of(_store).Phase);
 
     /// <param name="content">The outcome of the recovery, with which the replica's part in a move must agree.</param>
-    internal void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now, TopologyContent? content)
+    /// <param name="open">Opens this node's replica of a parent. That must have had its own step.</param>
+    internal void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now, TopologyContent? content, Func<int, OfflineReplica?> open)
     {
         var newest = Newest(firstVoters);
         if (!SoleVoter.Is(_node.NodeId, State, newest))
@@ -88,7 +94,7 @@ public sealed class OfflineReplica : ILogListener, IDisposable
             _store.AppendConfiguration(sole.State.Term, Math.Max(now, _store.Recovery.LastTimestamp + 1), payload);
         }
 
-        if (content is not null) SettleMove(content);
+        if (content is not null) SettleMove(content, open);
 
         // Accept any earlier loss: no leader is left to assign a new incarnation.
         if (_store.Recovery.MayHaveLostAcknowledged) Wait(_store.Log.ClearDoubt);
@@ -99,15 +105,14 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     {
         if (!_closed) Close();
         _store.Dispose();
+        _written.Dispose();
     }
 
-    void ILogListener.Flushed(Lsn through)
-    {
-    }
+    void ILogListener.Flushed(Lsn through) => _written.Release();
 
-    void ILogListener.FlushFailed(Exception cause)
-    {
-    }
+    void ILogListener.FlushFailed(Exception cause) => _written.Release();
+
+    void ILogListener.FlushStalled(Exception cause) => _written.Release();
 
     private ReplicaState State =>
         _node.Find(_shard) is { } saved ? new ReplicaState(saved.Term, saved.VotedFor, saved.Incarnation) : default;
@@ -117,18 +122,58 @@ public sealed class OfflineReplica : ILogListener, IDisposable
         : new Configuration(Lsn.None, [.. firstVoters.Select(voter => new Member(voter, 1))], []);
 
     /// <summary>A crash leaves the old mark, so the step is repeated.</summary>
-    private void SettleMove(TopologyContent content)
+    private void SettleMove(TopologyContent content, Func<int, OfflineReplica?> open)
     {
         var mark = StoredMark.Of(_store);
-        bool isEmptied = MoveRecovery.IsEmptied(content, _shard, mark.Phase);
-        if (MoveRecovery.MarkFor(content, _shard, mark, _store.LastLsn.Value + (isEmptied ? 2 : 1)) is not { } next) return;
+        if (MoveRecovery.MarkFor(content, _shard, mark, lsn: 0) is not { } next) return;
+        Commit(AppendResult.At(_store.LastLsn));
+        if (IsPartial(content)) next = next with { Horizon = Fill(content, open) };
+        if (IsPartial(content) || content.Map[_shard].LeftIn > 0) next = next with { Sequence = _store.LastLsn.Next.Value };
+        Commit(_store.AppendPut(_store.LastTerm, _store.Log.LastTimestamp, session: default, MoveMark.Key, next.ToValue()));
+    }
 
-        // A sole voter's log is committed. That makes room for another write.
-        _store.AdvanceCommit(_store.FlushedLsn);
-        var (term, time) = (_store.LastTerm, _store.Log.LastTimestamp);
-        if ((isEmptied && !_store.AppendFlushKeys(term, time, session: default).Appended)
-            || !_store.AppendPut(term, time, session: default, MoveMark.Key, next.ToValue()).Appended)
-            throw new StorageFailedException(StorageFailure.Io, "write", $"shard {_shard}");
+    /// <summary>Returns the horizon of the parents' sessions.</summary>
+    private long Fill(TopologyContent content, Func<int, OfflineReplica?> open)
+    {
+        var (copy, horizon) = (new OfflineCopy(content, _store, Commit), 0L);
+        copy.Wipe();
+
+        // Also those that have none of its keys, because they may have its functions.
+        foreach (int shard in content.Map.During(content.Map[_shard].BornIn).Parents.Where(content.Map.Runs))
+        {
+            using var parent = open(shard);
+            if (parent is null || parent.IsPartial(content)) continue;
+            parent.CommitThroughPause(isAlone: content.PlacementOf(shard) is [var only] && only == _node.NodeId);
+            copy.Add(parent._store);
+            horizon = Math.Max(horizon, Math.Max(parent._store.Sessions.NewestBirth(), StoredMark.Of(parent._store).Horizon));
+        }
+
+        return horizon;
+    }
+
+    /// <summary>The stored commit may lag. A seal proves that the pause before it is committed, and no key changes after that.</summary>
+    private void CommitThroughPause(bool isAlone)
+    {
+        if (isAlone) _store.AdvanceCommit(_store.LastLsn);
+        if (StoredMark.Of(_store).Phase != MovePhase.Sealed) return;
+        for (var at = _store.CommitLsn; _store.Log.ReadFromDisk(at, 1 << 20, out var read) == LogReadOutcome.Records;)
+        {
+            using var slice = read!;
+            var records = new byte[slice.Length];
+            slice.CopyTo(records);
+            for (var rest = records.AsSpan(); RecordView.TryParse(rest, out var record); rest = rest[record.Length..])
+                if (ArchivedPhase.Of(record) is { Phase: MovePhase.Paused }) _store.AdvanceCommit(record.Lsn);
+            at = slice.Last;
+        }
+    }
+
+    /// <summary>A sole voter's log is committed once it is written.</summary>
+    private void Commit(AppendResult result)
+    {
+        if (!result.Appended) throw new StorageFailedException(StorageFailure.Io, "write", $"shard {_shard}");
+        for (_store.RequestFlush(); _store.FlushedLsn < result.Lsn; _written.Wait())
+            if ((_store.Log.Failure ?? _store.Log.Stall) is { } failure) throw failure;
+        _store.AdvanceCommit(result.Lsn);
     }
 
     /// <summary>Flushes; throws if that failed.</summary>

@@ -20,7 +20,11 @@ public enum ShardRecoveryKind
 
 /// <param name="Holder">For <see cref="ShardRecoveryKind.KeepsQuorum"/>, the first surviving voter.</param>
 /// <param name="Replica">The holder's replica; null if the shard is lost.</param>
-public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica);
+public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica)
+{
+    /// <summary>For a child of which no survivor has the whole copy: the parents that its holder has. Otherwise null.</summary>
+    internal int[]? FilledFrom { get; init; }
+}
 
 /// <summary>
 /// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
@@ -28,6 +32,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 /// Invariants:
 /// I1 A shard whose survivors can elect a leader is never touched, unless it must take back its part in a move.
 /// I2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
+///    A partial copy of a move is worth nothing, so such a child continues where its parents are.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
@@ -54,6 +59,23 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
         {
             bool isStuck = MoveRecovery.IsStuck(topology, shard, PhasesOf(shard, reports));
             if (isStuck && decided[shard].Outcome.Fate == ShardRecoveryKind.KeepsQuorum) decided[shard] = Alone(shard, reports, topology);
+        }
+
+        // Parents have lower numbers, so one that is itself filled has its holder by then.
+        foreach (int child in topology.Map.Running)
+        {
+            var outcome = decided[child].Outcome;
+            if (decided[child].Placement.Length > 1 || !MoveRecovery.IsEmptied(topology, child, outcome.Replica?.Phase ?? default))
+                continue;
+            var holder = survivors.MaxBy(node => (ParentsAt(node).Length, ParentsAt(node).Count(parent =>
+                decided[parent].Outcome.Holder == node), node == outcome.Holder));
+            decided[child] = (outcome with { Holder = holder, FilledFrom = ParentsAt(holder) }, [holder]);
+
+            int[] ParentsAt(Guid node) => [.. topology.Map.ParentsOf(child).Where(topology.Map.Runs).Where(parent =>
+                decided[parent].Outcome is { FilledFrom: { } older } filled
+                    ? filled.Holder == node && older.Length == topology.Map.ParentsOf(parent).Length
+                    : NewestFirst(parent, reports).Where(static (one, rank) => rank == 0 || one.Held.Phase == MovePhase.Sealed)
+                        .Any(one => one.Node == node))];
         }
 
         var metaVoters = decided[ShardId.Meta].Placement;

@@ -95,9 +95,7 @@ internal sealed partial class BlockedClients
         _left.Add(call.Id);
         _calls.Remove(call.Id);
         _deadlines.Remove(call);
-        var queue = services.Router.QueueOf(home);
-        call.LeaveFor(queue);
-        if (!queue.Submit(client)) client.Reject(ShardQueue.FullError);
+        services.Router.QueueOf(home).TakeOver(call);
         return true;
     }
 

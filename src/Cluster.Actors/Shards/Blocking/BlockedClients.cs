@@ -140,12 +140,32 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         }
     }
 
+    /// <summary>A dropped shard gets no further actor, so the calls that its last one has left follow their keys.</summary>
+    public static void PassOn(ShardRouter router, int gone)
+    {
+        while (router.QueueOf(gone).Inherited.TryDequeue(out var call))
+        {
+            var (batch, isUnknown) = (call.Batch!, IsUnknown(call.Failed));
+            int home = CommandHome.Of(batch, 0, router.Map, gone);
+            if (isUnknown) batch.AdoptReplies(call.Failed!);
+            else if (home == CommandHome.Several) batch.SetError(0, Rerouting.Parted);
+            call.Failed?.Release();
+            call.Failed = null;
+            if (isUnknown || home == CommandHome.Several)
+            {
+                call.MarkDone();
+                batch.Complete();
+            }
+            else router.QueueOf(home).TakeOver(call);
+        }
+    }
+
     /// <summary>The actor stops. No try is in flight any more.</summary>
     public void Stop()
     {
         foreach (var call in _calls.Values.ToArray())
         {
-            if (services.HasSuccessor() && !_queue!.IsGone && !IsOver(call))
+            if (services.HasSuccessor() && (_queue!.IsGone || !IsOver(call)))
             {
                 _calls.Remove(call.Id);
                 _queue.Inherited.Enqueue(call);
@@ -224,7 +244,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     private bool IsCheckDue() => NeedsChecks && _pausedUntil == 0 && _clock.Now >= _checkAt;
 
     private Queue<BlockedCall>? NextQueue() =>
-        _retries >= RetriesInFlightMax ? null
+        _retries >= RetriesInFlightMax || _queue!.IsGone ? null
         : _woken.Count > 0 ? _woken
         : _unregistered.Count > 0 && _pausedUntil == 0 && sender.Leader is not null ? _unregistered
         : null;

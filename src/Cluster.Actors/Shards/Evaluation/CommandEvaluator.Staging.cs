@@ -99,11 +99,14 @@ internal sealed partial class CommandEvaluator
             return ReplyDependency.None;
         }
 
+        // A removal from a collection rewrites pages, so it has to leave room for the merges.
+        bool frees = _store.IsShortOfSpace && (!isWrite || !ShardStore.AddsData(writes.Bytes, writes.Operations)
+            || ((traits & CommandTraits.Removes) != 0 && _store.HasHeadroom));
         bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
         var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
         var result = writes.Operations.IsEmpty
             ? _store.AppendReply(_term, _store.Stamp(_clock), session)
-            : _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes);
+            : _store.AppendKeys(_term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
         if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
         from.Staged.Accesses.Apply(hasRecord: true);

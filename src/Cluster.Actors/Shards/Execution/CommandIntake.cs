@@ -8,7 +8,7 @@ namespace Cluster.Actors.Shards;
 /// </summary>
 internal sealed class CommandIntake(
     ReplicaContext context, ShardQueue? queue, HybridClock hybrid, ShardProxy proxy, BatchExecutor executor, LocalReads reads,
-    AdminCommands admin, LargeValueReceiver largeValues, ReplicaParking parking)
+    AdminCommands admin, LargeValueReceiver largeValues, ReplicaParking parking, MoveKeeper moves)
 {
     /// <summary>After this many batches, other messages get their turn.</summary>
     private const int BatchesPerWakeMax = 256;
@@ -185,6 +185,7 @@ internal sealed class CommandIntake(
 
     private void Submit(CommandBatch batch)
     {
+        if (!_leadership.IsLeading && batch[0].Kind == CommandKind.Move && moves.TryContinueScan(batch)) return;
         if (_leadership.CanAppend && !_forwards.IsDraining) Execute(batch);
         else if (_forwards.QueuedCount >= context.Settings.QueueBatchesMax) batch.Reject(ShardErrors.NoLeader);
         else _forwards.Enqueue(batch);

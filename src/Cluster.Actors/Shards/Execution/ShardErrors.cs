@@ -63,6 +63,10 @@ internal static class ShardErrors
         batch.Complete();
     }
 
+    /// <summary>The shard's actor has ended. If a move has dropped the shard, this node is as good as any other.</summary>
+    public static void RejectAsStopped(this CommandBatch batch) =>
+        batch.Reject(batch.Router?.Map.Is(batch.Shard, ShardLife.Gone) == true ? "TRYAGAIN the keys have moved to new shards"u8 : Stopping);
+
     public static ReadOnlySpan<byte> Of(AppendRefusal refusal) => refusal switch
     {
         AppendRefusal.PendingFull => PendingFull,

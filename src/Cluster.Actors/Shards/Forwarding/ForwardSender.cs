@@ -228,7 +228,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_queued.Count > 0)
         {
             var batch = _queued.PopFront();
-            batch.Reject(ShardErrors.Stopping);
+            batch.RejectAsStopped();
         }
 
         while (_inFlight.Count > 0) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);

@@ -70,6 +70,6 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     {
         Sender.CompleteAll();
         Blocked.Stop();
-        while (_queue is not null && _queue.TryTake(out var batch)) batch.Reject(ShardErrors.Stopping);
+        while (_queue is not null && _queue.TryTake(out var batch)) batch.RejectAsStopped();
     }
 }

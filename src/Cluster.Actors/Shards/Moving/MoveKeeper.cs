@@ -9,12 +9,16 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>Serves a move's driver on a shard's leader. A mark is confirmed only once it is committed. All else here is volatile.</summary>
 internal sealed class MoveKeeper(
-    ReplicaContext context, MoveGate gate, WaitingBatches waiting, BatchExecutor executor, BlockedClients blocked)
+    ReplicaContext context, MoveGate gate, WaitingBatches waiting, BatchExecutor executor, BlockedClients blocked,
+    ReplicaRegistry registry)
 {
     /// <summary>Writes wait while the replay is this many of its replies behind, unless the driver is silent for so long.</summary>
     private const int RepliesBehindMax = 4;
 
     private const long SilenceMicros = 200_000, RetryMicros = 100_000;
+
+    /// <summary>A scan waits this many tries for a former leader to catch up, which is a few seconds.</summary>
+    private const int LateScansMax = 50;
 
     /// <summary>A repair of damage has these tries.</summary>
     private const int FailuresMax = 200;
@@ -24,6 +28,10 @@ internal sealed class MoveKeeper(
     private readonly Dictionary<MoveRead, CommandBatch?> _reads = [];
     private readonly List<KeyOperation> _operations = [];
     private int _failures;
+    private int _lateScans;
+
+    /// <summary>No attempt begins before then, because the driver of an earlier leader may go on. Null once one has begun.</summary>
+    private long? _yieldsUntil;
 
     private static ReadOnlySpan<byte> NotNow => "TRYAGAIN the shard cannot serve the move right now"u8;
 
@@ -32,6 +40,7 @@ internal sealed class MoveKeeper(
     public void BeginLeading(long now)
     {
         gate.BeginLeading();
+        _yieldsUntil = gate.Phase == MovePhase.Moving ? now + context.ElectionTimeoutMicros : null;
         Tick(now);
     }
 
@@ -58,13 +67,27 @@ internal sealed class MoveKeeper(
         if (before != MovePhase.Sealed) blocked.Lines?.WakeAll();
     }
 
+    /// <summary>Each store has its own order of keys. So a scan stays with this replica, also after its leadership has ended.</summary>
+    public bool TryContinueScan(CommandBatch batch)
+    {
+        if (MoveRequest.Of(batch) is not { Step: MoveStep.Scan } scan || scan.Cursor.Epoch != _store.ScanEpoch) return false;
+        _lateScans = _store.CommitLsn.Value < scan.Lsn ? _lateScans + 1 : 0;
+        if (_lateScans > LateScansMax || context.Leadership.IsFenced) return false;
+        if (_lateScans > 0 || !TryStart(MoveRead.Of(_store, scan, context.Mailbox), batch)) batch.Reject(NotNow);
+        return true;
+    }
+
     public void Execute(CommandBatch batch, long now)
     {
         var request = MoveRequest.Of(batch);
         if (gate.BeginsReview()) blocked.Lines?.WakeAll(); // They try again, so their commands are reviewed too.
-        if (gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn)
+        if (gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn || Yields(request, now))
         {
             batch.Reject(NotNow);
+        }
+        else if (gate.Phase == MovePhase.Filling && request.Mark.Phase != MovePhase.Ready && IsAnyDiskFull())
+        {
+            batch.Reject("MISCONF a disk has no room for the copy: free some space, or split one shard at a time"u8);
         }
         else if (request.Step == MoveStep.Mark)
         {
@@ -72,7 +95,8 @@ internal sealed class MoveKeeper(
         }
         else if (request.Step == MoveStep.AskArchive)
         {
-            new MoveReply(mark, 0, CopyArchive.Has(_store, context.Cell, context.Settings, new Lsn(request.Lsn)) ? 1 : 0).SetIn(batch);
+            bool isArchived = CopyArchive.Has(_store, context.Cell, context.Settings, new Lsn(request.Lsn));
+            new MoveReply(mark, HaveAllVoters(mark) ? 0 : 1, isArchived ? 1 : 0).SetIn(batch);
             batch.Complete();
         }
         else if (!TryStart(MoveRead.Of(_store, request, context.Mailbox), batch))
@@ -93,6 +117,23 @@ internal sealed class MoveKeeper(
         if (executor.HasHeld) context.Mailbox.Post(Wake.Instance);
     }
 
+    /// <summary>A driver that reads the log is alive. It may then need a failover of a child, but paused clients cannot wait.</summary>
+    private bool Yields(MoveRequest request, long now)
+    {
+        if (_yieldsUntil is null || gate.Phase is not (MovePhase.Moving or MovePhase.Paused)) return false;
+        bool isPaused = gate.Phase == MovePhase.Paused || request.Mark.Phase == MovePhase.Paused;
+        if (request.Step == MoveStep.ReadLog || request.Mark.Phase == MovePhase.Paused)
+            _yieldsUntil = now + ((isPaused ? 1 : 3) * context.ElectionTimeoutMicros);
+        return request.Mark is { Phase: MovePhase.Moving, Attempt: 0 } && now < _yieldsUntil;
+    }
+
+    /// <summary>A follower cannot refuse a record, so its leader does.</summary>
+    private bool IsAnyDiskFull() => _store.IsShortOfSpace || context.Core.Configuration.Voters.Any(one => registry.IsDiskFull(one.Node));
+
+    /// <summary>M34. From Ready on, a mark's sequence is an LSN after the copy.</summary>
+    private bool HaveAllVoters(MoveMark mark) => mark.Phase is not (MovePhase.None or MovePhase.Filling)
+        && context.Core.Configuration.Lsn <= context.Core.Commit && context.Core.ReachedBy(WritePolicy.All).Value >= mark.Sequence;
+
     private void Reply(CommandBatch batch, MoveRead read, long now)
     {
         if (read.Failure is { } failure)
@@ -102,7 +143,7 @@ internal sealed class MoveKeeper(
         else
         {
             long commit = _store.CommitLsn.Value;
-            new MoveReply(gate.Mark!.Value, commit, read.Through, read.Cursor, gate.Objection, read.Body).SetIn(batch);
+            new MoveReply(gate.Mark ?? default, commit, read.Through, read.Cursor, gate.Objection, read.Body).SetIn(batch);
             if (read.Request is { Step: MoveStep.ReadLog } asked && gate.Phase == MovePhase.Moving)
             {
                 gate.HoldsWrites = read.Body.Length >= asked.BytesMax
@@ -179,6 +220,7 @@ internal sealed class MoveKeeper(
         }
 
         gate.Appended(mark);
+        if (mark.Phase == MovePhase.Moving) _yieldsUntil = null;
         if (mark.Phase == MovePhase.Paused) executor.AbandonLongCommand();
         if (mark.Phase == MovePhase.Open && mark.Move == gate.BornIn) blocked.Lines?.GatherFrom(now);
         if (mark.Phase != MovePhase.Filling || mark.Sequence == 0)
@@ -192,14 +234,7 @@ internal sealed class MoveKeeper(
     {
         byte[] value = mark.ToValue(), source = [.. encoded, .. MoveMark.Key, .. value];
         _operations.Clear();
-        for (int at = 0; at < encoded.Length;)
-        {
-            if (!KeyOperationView.TryParse(encoded[at..], out var one)) throw new WireFormatException("a move's operation is malformed");
-            at += one.Length;
-            int valueAt = at - one.Value.Length;
-            _operations.Add(new(one.Kind, valueAt - one.Key.Length, one.Key.Length, valueAt, one.Value.Length, one.ExpiresAt, one.Tag));
-        }
-
+        CopySorter.ListOperations(encoded, _operations);
         _operations.Add(new(KeyOperationKind.Put, encoded.Length, MoveMark.Key.Length, source.Length - value.Length, value.Length));
         return source;
     }

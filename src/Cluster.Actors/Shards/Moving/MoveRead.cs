@@ -19,12 +19,12 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
     private const int KeyBytes = 256;
 
     private readonly ShardStore _store;
-    private readonly IShardMailbox _mailbox;
+    private readonly IShardMailbox? _mailbox;
     private readonly WireWriter _body = new();
     private readonly List<ValueLocation> _found = [];
     private readonly Dictionary<uint, ValuePin> _pins = [];
 
-    private MoveRead(ShardStore store, MoveRequest? request, IShardMailbox mailbox) =>
+    private MoveRead(ShardStore store, MoveRequest? request, IShardMailbox? mailbox) =>
         (_store, Request, _mailbox) = (store, request, mailbox);
 
     /// <summary>Null if it reads the value of the shard's mark.</summary>
@@ -48,7 +48,7 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
     }
 
     /// <summary>In a turn of the shard, because a scan takes its keys here.</summary>
-    public static MoveRead Of(ShardStore store, MoveRequest request, IShardMailbox mailbox)
+    public static MoveRead Of(ShardStore store, MoveRequest request, IShardMailbox? mailbox)
     {
         var read = new MoveRead(store, request, mailbox) { Through = request.Lsn };
         if (request.Step == MoveStep.Scan) read.TakeKeys(request);
@@ -71,7 +71,7 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
         }
 
         Dispose();
-        _mailbox.Post(this);
+        _mailbox?.Post(this);
     }
 
     public void Dispose()

@@ -46,7 +46,7 @@ internal sealed class ColdReads(ReplicaContext context, WaitingBatches waiting)
         foreach (var read in _reads)
         {
             read.Abandon();
-            read.Batch.Reject(ShardErrors.Stopping);
+            read.Batch.RejectAsStopped();
         }
 
         _reads.Clear();

@@ -50,7 +50,7 @@ internal sealed class HeldReads(ReplicaContext context)
         foreach (var held in _ready.Concat(_lanes.Values.SelectMany(static line => line)))
         {
             held.Fetch = null;
-            held.Batch.Reject(ShardErrors.Stopping);
+            held.Batch.RejectAsStopped();
         }
 
         _ready.Clear();

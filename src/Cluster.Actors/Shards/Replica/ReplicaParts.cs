@@ -73,10 +73,11 @@ internal sealed class ReplicaParts
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
         Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
-        Moves = new MoveKeeper(context, MoveGate, Waiting, Executor, proxy.Blocked);
+        Moves = new MoveKeeper(context, MoveGate, Waiting, Executor, proxy.Blocked, Registry);
         var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked, Moves);
         Waiters = new WaitLeadership(context, services.Hybrid, proxy.Blocked, evaluator.Watched, Executor);
-        Intake = new CommandIntake(context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking);
+        Intake = new CommandIntake(
+            context, services.QueueOf(shard), services.Hybrid, proxy, Executor, Reads, admin, LargeValues, Parking, Moves);
     }
 
     public ReplicaRegistry Registry { get; }

@@ -127,6 +127,7 @@ internal sealed class ShardReplica
         _parts.Intake.Close();
         if (interrupted is not null) WaitingBatches.Fail(interrupted, _context.Shard, _leadership.Term, ShardErrors.Failed);
         _parts.ColdReads.Close();
+        _parts.Moves.EndLeadership();
         _parts.Intake.HeldReads.Close();
         _parts.Transfer.Close();
         _parts.Bookmarks.RejectAll(ShardErrors.Stopping);
@@ -427,7 +428,7 @@ internal sealed class ShardReplica
         if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();
         _effects.Announce(now);
 
-        if (_leadership.CanAppend) parts.TimeRecords.Tick(_leadership.Term, now);
+        parts.TimeRecords.Tick(_leadership.Term, now);
         _effects.AnnounceHousekeeping(now);
 
         parts.Transfer.Tick(now);

@@ -128,9 +128,25 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         return true;
     }
 
+    /// <summary>Takes a client that has waited at a parent, even before this shard's actor runs. The connections bound these.</summary>
+    internal void TakeOver(BlockedCall call)
+    {
+        var batch = call.Batch!;
+        call.LeaveFor(this);
+        (batch.Shard, batch.Progress.SubmittedAt) = (Shard, _clock.Now);
+        lock (_gate)
+        {
+            _bytes += batch.ArgumentBytes;
+            _batches.PushBack(batch);
+            _count++;
+        }
+
+        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+    }
+
     internal void RefuseIfAbandoned()
     {
-        while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.Reject(ShardErrors.Stopping);
+        while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.RejectAsStopped();
     }
 
     private bool TryTake(bool onlyIfAbandoned, out CommandBatch batch)

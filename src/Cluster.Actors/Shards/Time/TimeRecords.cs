@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Proves to an archive, at intervals, that no older record will follow the last one of an idle shard. It publishes a
 /// <see cref="ShardRest"/> if the archive can store one, which wakes no replica. Otherwise it appends a time record.
-/// It also ends a segment by age, because only whole segments are archived permanently.
+/// It also ends a segment by age, because only whole segments are archived permanently, and for a merge on a full disk.
 /// </summary>
 /// <remarks>
 /// Invariant: a rest is published only if its log is committed, and a majority was still in this term after its time was read. A later
@@ -17,10 +17,14 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>A rest lags by twice the permitted skew. With more, a restore of a recent moment would give up waiting for it.</summary>
     private const long SkewMicrosMax = 2_000_000;
 
+    /// <summary>Bounds the number of small segments on a full disk.</summary>
+    private const long SpaceCheckMicros = 1_000_000;
+
     private readonly ShardStore _store = context.Store;
     private readonly long _intervalMicros = (long)context.Settings.TimeRecordInterval.TotalMicroseconds;
     private Lsn _newest;
     private long _newestSeenAt;
+    private long _checksSpaceAt;
 
     /// <summary>It waits for a majority to echo a message that is sent after that monotonic time.</summary>
     private (ShardRest Claim, long At)? _unproven;
@@ -28,7 +32,9 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>A replica needs a record now, whatever the interval.</summary>
     public bool IsWanted { get; set; }
 
-    public long DueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
+    public long DueAt => _store.IsShortOfSpace ? Math.Min(RecordDueAt, _checksSpaceAt) : RecordDueAt;
+
+    private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
 
     private bool MayRest => context.Cell.ArchivesRests && clock.SkewMax <= SkewMicrosMax;
 
@@ -38,23 +44,26 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
 
-    /// <summary>Call it only while this replica may append.</summary>
     public void Tick(Term term, long now)
     {
+        bool freesSpace = now >= _checksSpaceAt && _store.NeedsNewSegment;
+        if (now >= _checksSpaceAt) _checksSpaceAt = now + SpaceCheckMicros;
+        if (freesSpace) _store.Log.EndSegment();
+        if (!context.Leadership.CanAppend) return;
         if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
-        (long dueAt, bool isWanted, IsWanted) = (DueAt, IsWanted, false);
-        if (now < dueAt) return;
+        (long dueAt, bool isWanted, IsWanted) = (RecordDueAt, IsWanted, false);
+        if (now < dueAt && !freesSpace) return;
 
-        // The last space on a disk is left for more important records.
+        // The last space on a disk is left for the records that free some.
         bool hasRoom = _store.Log.Shortage is null;
-        bool endsSegment = hasRoom && (IsSegmentOld() || HasSealInLastSegment());
+        bool endsSegment = freesSpace || HasSealInLastSegment() || (hasRoom && IsSegmentOld());
         if (!isWanted && !endsSegment && MayRest)
         {
             Rest(term, now);
             return;
         }
 
-        if (!hasRoom) return;
+        if (!hasRoom && !endsSegment) return;
         if (endsSegment) _store.Log.EndSegment();
         (_newest, _newestSeenAt) = (_store.AppendTime(term, _store.Stamp(clock)), now);
     }

@@ -12,6 +12,9 @@ internal sealed class MoveCost
     /// <summary>About what a replica takes before it has any keys.</summary>
     private const long ReplicaBytes = 256 << 10;
 
+    /// <summary>What a replica under load should have beyond that.</summary>
+    private const long BusyBytes = (4 << 20) - ReplicaBytes;
+
     private readonly TopologyContent _planned;
     private readonly Func<int, (ShardSize Size, int Databases)> _contentOf;
     private readonly NodeCost[] _nodes;
@@ -32,11 +35,11 @@ internal sealed class MoveCost
             select new NodeCost(
                 node.Name, Need(children, static size => size.Bytes), report?.DiskRoom ?? long.MaxValue,
                 Need(children, static size => size.KeyBytes) + (children.Length * ReplicaBytes),
-                report is null ? long.MaxValue : MemoryRoom(report)),
+                report is null ? long.MaxValue : MemoryRoom(report), children.Length),
         ];
     }
 
-    private sealed record NodeCost(string Name, long Disk, long DiskRoom, long Memory, long MemoryRoom);
+    private sealed record NodeCost(string Name, long Disk, long DiskRoom, long Memory, long MemoryRoom, int Shards);
 
     /// <summary>Empty if it fits.</summary>
     public string Refusal =>
@@ -69,6 +72,8 @@ internal sealed class MoveCost
         foreach (var node in _nodes)
             Line($"{node.Name} needs up to {SizeText(node.Disk)} of disk ({SizeText(node.DiskRoom)} to spare) "
                 + $"and {SizeText(node.Memory)} of memory ({SizeText(node.MemoryRoom)} to spare)");
+        foreach (var node in _nodes.Where(static node => node.Memory + (node.Shards * BusyBytes) > node.MemoryRoom))
+            Line($"{node.Name} may lack memory if its new shards are all busy: that takes {SizeText(node.Shards * BusyBytes)} more");
         Line(Refusal.Length == 0 ? "it fits" : Refusal["ERR ".Length..]);
         return text.ToString();
 

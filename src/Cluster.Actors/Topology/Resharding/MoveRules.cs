@@ -27,12 +27,12 @@ internal static class MoveRules
             return order.Verb == (WasCancelled(map, move) ? AdminOperation.MoveFinished : AdminOperation.MoveCancelled)
                 ? ($"ERR move {move} has ended otherwise", null)
                 : ("", null);
-        string reason = order.Reason.Length > 0 ? order.Reason : ByOperator;
+        string reason = layout.Cancellation.Length > 0 ? layout.Cancellation : order.Reason.Length > 0 ? order.Reason : ByOperator;
         return ("", With(content, order.Verb switch
         {
             AdminOperation.MoveFinished => layout with { Map = map.Finished, Cancellation = "", EndedAt = time },
             AdminOperation.MoveCancelled => layout with { Map = map.WithMoveCancelled(), Cancellation = reason },
-            _ => layout.Cancellation.Length > 0 ? layout : layout with { Cancellation = reason },
+            _ => layout with { Cancellation = reason },
         }));
     }
 

@@ -7,6 +7,7 @@ using Cluster.Actors.Wire;
 using Cluster.Node.Hosting;
 using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.CommandLine;
@@ -21,6 +22,7 @@ namespace Cluster.Node.CommandLine;
 /// 3b. Take a new term and incarnation. No configuration names that incarnation, and the next run takes a higher one.
 /// 3c. Append and sync a configuration with this replica as the only member. The next run leaves it as it is.
 /// 3d. Append the mark that ends its part in a move, if it needs one (<see cref="MoveRecovery"/>). The next run finds it.
+///     A child with a partial copy is filled from its parents first. Without the mark, the next run fills it again.
 /// 3e. Clear the in-doubt mark, if any. The shard is done.
 /// 4. Commit the outcome as the topology. The node is in the next recovery generation, and a rerun reports that.
 /// So the node never runs with only some shards recovered, or under the old generation once any shard is.
@@ -85,18 +87,32 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         long now = (environment.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
         foreach (int shard in content.RunningShards)
         {
-            if (content.PlacementOf(shard) is not [var only] || only != node.NodeId) continue;
-            using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment)
-                ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
+            if (content.PlacementOf(shard) is not [var only]) continue;
+            if (only != node.NodeId)
+            {
+                // A partial copy may be longer than the holder's, and would conflict with what that appends.
+                if (IsPartial(shard)) SnapshotInstall.Delete(environment, FolderOf(shard));
+                continue;
+            }
+
+            using var replica = Open(shard) ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
 
             // This node may not have heard of the move that added the shard.
-            replica.BecomeSoleVoter((shard < before.ShardCount ? before : content).BirthOf(shard), now, content);
+            replica.BecomeSoleVoter((shard < before.ShardCount ? before : content).BirthOf(shard), now, content, Open);
             environment.CrashPoints.Reached("recovery.shard");
         }
 
         new BootstrapFile(environment.Files, folder).Save(new BootstrapState(null, state.Refused, content));
         output.WriteLine($"{NameOf(content, node.NodeId)} is now in recovery generation {content.RecoveryGeneration}: start it normally. "
             + "Nodes that were given up are rejected if they return. To reuse one, move its data folder away and start it as a new node");
+
+        OfflineReplica? Open(int shard) => OfflineReplica.Open(node, shard, FolderOf(shard), environment);
+
+        bool IsPartial(int shard)
+        {
+            using var replica = shard >= 0 && content.Map[shard].BornIn > 0 ? Open(shard) : null;
+            return replica?.IsPartial(content) == true;
+        }
     }
 
     private NodeStateFile OpenNode()

@@ -51,8 +51,11 @@ internal static class BookmarkCommands
         // Validate the whole bookmark before waiting for any part.
         for (var rest = arguments[2]; rest.Length > 0;)
         {
-            if (TryTake(ref rest, out int shard, out _, out _) && shard < router.Map.Shards.Length) continue;
-            router.Fail("ERR expected a bookmark, shard:lsn:term,…, as returned by CLUSTER BOOKMARK");
+            bool isValid = TryTake(ref rest, out int shard, out _, out _) && shard < ShardMap.NumbersMax;
+            if (isValid && shard < router.Map.Shards.Length) continue;
+            router.Fail(isValid
+                ? $"TRYAGAIN this node does not know shard {shard}: it has missed a move, or the bookmark is of another cluster"
+                : "ERR expected a bookmark, shard:lsn:term,…, as returned by CLUSTER BOOKMARK");
             return;
         }
 

@@ -24,6 +24,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>Bounds the log that an opening reads without hints, in sizes of a data file.</summary>
     private const int ShortLivedFilesMax = 3;
 
+    /// <summary>Even a full disk is no reason to merge for less.</summary>
+    private const int ShortageBytes = 256 << 10;
+
     /// <summary>How long the computed pressure is cached.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
 
@@ -44,7 +47,16 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>The whole log is short, and merges replace it within seconds. Hints for it would be wasted. Any thread.</summary>
     public bool IsLogShortLived => time.GetTimestamp() < Volatile.Read(ref _shortLivedUntil);
 
+    /// <summary>The active segment and the newest sealed one are never released, and one of them is worth it. Any thread.</summary>
+    public bool HasGarbageAtEnd =>
+        log.Segments.TakeLast(2).Any(segment => DeadBytes(segment) > Math.Max(ShortageBytes, GarbageMax * segment.WrittenBytes));
+
     private FileUsage Usage => state.Directory.Usage!;
+
+    /// <summary>While writes wait for space, much less garbage is worth a merge.</summary>
+    private double GarbageMax => space?.Shortage is null ? options.Ratio : options.Ratio / 4;
+
+    private long MinBytes => space?.Shortage is null ? options.MinBytes : Math.Min(options.MinBytes, ShortageBytes);
 
     /// <summary>
     /// The dead fraction of the mergeable bytes, a measure of urgency. Refreshed periodically, because writes continue during a merge.
@@ -98,14 +110,14 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         var portion = Math.Max(Portion(keptBytes / LogShare), gathered);
         if (BytesOf(segments) > ShortLivedFilesMax * options.FileBytes)
             Volatile.Write(ref _shortLivedUntil, long.MinValue);
-        else if (logRatio > options.Ratio && gathered >= options.FileBytes)
+        else if (logRatio > GarbageMax && gathered >= options.FileBytes)
             Volatile.Write(ref _shortLivedUntil, _measuredAt + (GatheredSeconds / 2 * time.TimestampFrequency));
         var slack = _rate.IsPaused ? 0 : portion;
         // One portion of garbage reaches the ratio, however high that is.
-        var asLive = (long)(slack * Math.Min(1, (1 - options.Ratio) / options.Ratio));
+        var asLive = (long)(slack * Math.Min(1, (1 - GarbageMax) / GarbageMax));
         _pressure = Math.Max(Ratio(logDead, logBytes + asLive), Ratio(logDead + dataDead, logBytes + dataBytes + asLive));
-        IsPostponed = logRatio > options.Ratio && logBytes < slack;
-        if (logRatio > options.Ratio && !IsPostponed)
+        IsPostponed = logRatio > GarbageMax && logBytes < slack;
+        if (logRatio > GarbageMax && !IsPostponed)
             return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
         // More of their values are about to die. The garbage that waits for that is bounded.
         if ((IsLogShortLived || gathered >= options.FileBytes) && slack > 0 && dataDead + tombstones < options.FileBytes)
@@ -116,12 +128,12 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
         foreach (var file in live)
         {
-            if (file.Info.Bytes >= options.MinBytes / SmallShare && DeadBytes(file) > options.Ratio * file.Info.Bytes
+            if (file.Info.Bytes >= MinBytes / SmallShare && DeadBytes(file) > GarbageMax * file.Info.Bytes
                 && !file.Checked.IsDamaged)
                 return OfData(live, Array.IndexOf(live, file));
         }
 
-        return dataRatio > options.Ratio ? OfTombstones(live) : null;
+        return dataRatio > GarbageMax ? OfTombstones(live) : null;
     }
 
     /// <summary>Any thread.</summary>
@@ -178,7 +190,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         return bytes;
     }
 
-    private double Ratio(double dead, long bytes) => bytes < Math.Max(1, options.MinBytes) ? 0 : dead / bytes;
+    private double Ratio(double dead, long bytes) => bytes < Math.Max(1, MinBytes) ? 0 : dead / bytes;
 
     /// <summary>Merges even a small log in parts: space is freed only when a merge ends, and garbage grows until then.</summary>
     private MergePlan OfLog(DataFile[] live, ReadOnlySpan<Segment> candidates, long bytesMax)
@@ -254,5 +266,5 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     }
 
     private bool IsWorthTaking(DataFile file) =>
-        !file.Checked.IsDamaged && (file.Info.Bytes < options.FileBytes / SmallShare || DeadBytes(file) > options.Ratio * file.Info.Bytes);
+        !file.Checked.IsDamaged && (file.Info.Bytes < options.FileBytes / SmallShare || DeadBytes(file) > GarbageMax * file.Info.Bytes);
 }

@@ -85,7 +85,9 @@ internal sealed class MergeWorker : IStorageParticipant
 
     public Lsn? RetainedDamage => _damage.Retained;
 
-    private ICrashPoints CrashPoints => _options.Log.Environment.CrashPoints;
+    public bool HasGarbageAtEnd => _policy.HasGarbageAtEnd;
+
+    private StorageEnvironment Disk => _options.Log.Environment;
 
     /// <summary>Reports the commit LSN. Costs two memory reads unless another segment has become a candidate. Owner only.</summary>
     public void Offer(Lsn commit)
@@ -99,7 +101,7 @@ internal sealed class MergeWorker : IStorageParticipant
     public void SetFloor(Lsn floor)
     {
         Volatile.Write(ref _floor, floor.Value);
-        if (Volatile.Read(ref _seenFloor) != Floor.Value || Volatile.Read(ref _retained))
+        if (Volatile.Read(ref _seenFloor) != Floor.Value || Volatile.Read(ref _retained) || _log.Shortage is not null)
             Wake();
     }
 
@@ -300,9 +302,8 @@ internal sealed class MergeWorker : IStorageParticipant
 
     private void Begin(MergePlan plan)
     {
-        var hasSpace = _options.Log.Environment.Space?.HasSpaceFor(plan.LiveBytes + (plan.LiveBytes / 4) + SyncBytes) != false;
-        _policy.IsShortOfSpace = !hasSpace;
-        if (!hasSpace || !plan.TryAcquire())
+        _policy.IsShortOfSpace = Disk.Space?.TryMakeRoom((plan.LiveBytes * 5 / 4) + Math.Min(SyncBytes, plan.Bytes / 64)) == false;
+        if (_policy.IsShortOfSpace || !plan.TryAcquire())
         {
             _lane.ScheduleAfter(this, Retry);
             return;
@@ -372,7 +373,7 @@ internal sealed class MergeWorker : IStorageParticipant
     {
         var job = _job!;
         var manifest = job.Manifest(_output.Select(static file => file.Info), _regard);
-        ShardManifestFile.Write(_options.Log.Environment.Files, _options.Log.Folder, manifest, CrashPoints);
+        Disk.WithReserve(forState: false, () => ShardManifestFile.Write(Disk.Files, _options.Log.Folder, manifest, Disk.CrashPoints));
         var files = new DataFile[_output.Count];
         for (var i = 0; i < files.Length; i++)
         {
@@ -414,11 +415,11 @@ internal sealed class MergeWorker : IStorageParticipant
         live.AddRange(job.Plan.Newer);
         _state.DataFiles.Replace([.. live]);
         _mergedThrough = Lsn.Max(_mergedThrough, job.Plan.Last);
-        var replaced = job.BytesTotal;
+        var (replaced, written) = (job.BytesTotal, job.Output.Written);
         foreach (var file in gone)
         {
-            _options.Log.Environment.Files.Delete(Path.Combine(_options.Log.Folder, file.Info.Name));
-            CrashPoints.Reached("merge.source-unlinked");
+            Disk.WithReserve(forState: false, () => Disk.Files.Delete(Path.Combine(_options.Log.Folder, file.Info.Name)));
+            Disk.CrashPoints.Reached("merge.source-unlinked");
         }
 
         if (gone.Count > 0)
@@ -430,7 +431,6 @@ internal sealed class MergeWorker : IStorageParticipant
         }
 
         (_failure, _failures, _areSumsDue) = (null, 0, true);
-        var written = job.Output.Written;
         Volatile.Write(ref _merges, _merges + 1);
         Volatile.Write(ref _bytesWritten, _bytesWritten + written);
         Volatile.Write(ref _bytesReplaced, _bytesReplaced + replaced);

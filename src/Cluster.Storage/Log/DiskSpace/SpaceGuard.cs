@@ -5,7 +5,7 @@ namespace Cluster.Storage.Log;
 /// <summary>
 /// Checks the free space of one data folder every second and keeps a reserve file there (S10). Client writes stop at the low watermark,
 /// while accepted writes still fit, and resume at the high watermark. If the disk fills anyway, the reserve is spent on what keeps the
-/// shards manageable: no-ops, configurations and votes.
+/// shards manageable or frees space: votes, control records, marks, deletes and merges.
 /// Invariants:
 /// I1 A shortage ends only when free space reaches the high watermark plus the amount needed to refill the reserve.
 /// I2 The last quarter of the reserve is only for the node state file, so a full disk never prevents a vote.
@@ -44,6 +44,12 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
 
     /// <summary>The free bytes above the high watermark at the last check. The maximum if unknown. Any thread; it does not block.</summary>
     internal long SpareBytes { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); } = long.MaxValue;
+
+    /// <summary>Half of the low watermark was left at the last check. The other half is for merges. Any thread.</summary>
+    internal bool HasHeadroom => SpareBytes >= (_limits.LowBytes / 2) - _limits.HighBytes;
+
+    /// <summary>What the reserve can still give to logs and merges (I2). Any thread.</summary>
+    internal long ReserveLeft => Math.Max(0, ReserveHeld - (_limits.ReserveBytes / 4));
 
     /// <summary>Bytes of the reserve that are still held. Any thread.</summary>
     public long ReserveHeld
@@ -120,6 +126,20 @@ public sealed class SpaceGuard : IStorageParticipant, IDisposable
 
     /// <summary>Whether a write of this size is likely to fit. Any thread.</summary>
     public bool HasSpaceFor(long bytes) => FreeBytes() is not { } free || free >= bytes;
+
+    /// <summary>Like <see cref="HasSpaceFor"/>, but it takes what is missing from the reserve, if half of that is enough.</summary>
+    internal bool TryMakeRoom(long bytes)
+    {
+        if (!HasSpaceFor(bytes - (ReserveLeft / 2)))
+            return false;
+        while (!HasSpaceFor(bytes))
+        {
+            if (!TryRelease(forState: false))
+                return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Whether client writes would likely continue after a write of this size. Any thread.</summary>
     internal bool CanSpare(long bytes) => HasSpaceFor(bytes + _limits.LowBytes);

@@ -18,7 +18,7 @@ internal sealed class LogWriter : IStorageParticipant
     private static readonly TimeSpan StateInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StallRetry = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The largest backlog that may be written using the space reserve.</summary>
+    /// <summary>A backlog of this size may use up the space reserve. A larger one gets half of it at most.</summary>
     private const int ReserveWriteBytes = 64 << 10;
 
     private readonly ShardLogOptions _options;
@@ -133,7 +133,7 @@ internal sealed class LogWriter : IStorageParticipant
             _queue.TakeAll(_taken);
             if (_taken.Count == 0)
                 return;
-            if (_stall is { Failure: StorageFailure.NoSpace } && _environment.Space?.HasSpaceFor(WaitingBytes) == false)
+            if (_stall is { Failure: StorageFailure.NoSpace } && _environment.Space?.TryMakeRoom(WaitingBytes) == false)
             {
                 Lane.ScheduleAfter(this, StallRetry);
                 return;
@@ -393,7 +393,6 @@ internal sealed class LogWriter : IStorageParticipant
 
     private void StallOn(StorageFailedException error)
     {
-        // The reserve is for the few records that keep a shard manageable, not for a backlog of client writes.
         if (error.Failure == StorageFailure.NoSpace && WaitingBytes <= ReserveWriteBytes
             && _environment.Space?.TryRelease(forState: false) == true)
         {

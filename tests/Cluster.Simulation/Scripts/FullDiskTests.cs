@@ -1,0 +1,59 @@
+using Cluster.Simulation.Clients;
+using Cluster.Simulation.Nodes;
+using Cluster.Simulation.World;
+using Xunit;
+
+namespace Cluster.Simulation.Scripts;
+
+/// <summary>All disks fill up, and nobody frees any space.</summary>
+public sealed class FullDiskTests
+{
+    private static readonly SimulationOptions Guarded = Script.Defaults with { FillsDisks = true, DamagesFiles = false };
+
+    [Fact]
+    public void A_move_ends_and_reads_and_deletes_work_at_whichever_step_the_disks_fill() =>
+        Script.Run(Guarded with { Moves = true }, FillDuringMove);
+
+    [Theory, InlineData(0), InlineData(60_000)]
+    public void Deletes_free_enough_for_writes_to_resume_although_all_data_is_in_the_active_segment(int freeBytes) =>
+        Script.Run(Guarded with { SegmentBytes = 4 << 20, Parks = true }, script =>
+        {
+            var keys = Enumerable.Range(0, 30).Select(_ => script.World.Clients.NewKey(0, KeyWorkload.Register)).ToList();
+            keys.ForEach(key => script.SendWrite(script.Leader.Node, bytes: 20_000, key)());
+            Array.ForEach(script.World.Nodes, node => node.Disk.LeaveFree(freeBytes));
+            script.Pass(3_000_000);
+            Assert.All(script.Replicas, static replica => Assert.True(replica.Local.Store.IsShortOfSpace));
+
+            keys.ForEach(key => script.Send(script.Leader.Node, script.World.Clients.NewOperation(key, OperationKind.Delete))());
+            script.Until(() => script.Shard.Leader?.Local.Store.IsShortOfSpace == false);
+            script.Write();
+        });
+
+    internal static void FillDuringMove(Script script)
+    {
+        var (world, moves, step) = (script.World, script.World.Moves!, script.World.Options.Seed % 3);
+        var key = world.Clients.NewKey(0, KeyWorkload.Register);
+        script.AddKeys(count: 30, bytes: 500);
+        Execute(OperationKind.Set);
+        moves.Split(bytesPerSecond: 3000);
+        script.Until(() => step switch { 1 => moves.Checker.IsFilling(1), 2 => moves.Checker.IsPaused(0), _ => moves.Checker.IsSealed(0) });
+        foreach (var node in world.Nodes)
+        {
+            node.Disk.LeaveFree(world.Random.Chance(0.5) ? 0 : SimulatedDisk.Limits.LowBytes / 2);
+
+            // The guards measure before the next step.
+            Array.ForEach(node.Replicas, replica => replica.StalledUntil = world.Loop.Now + 1_100_000);
+        }
+
+        script.Until(() => moves.IsSettled);
+        Assert.True(step != 1 || world.Coverage.MovesCancelled == 1, "the copy goes on without room");
+        Array.ForEach([OperationKind.Get, OperationKind.Delete, OperationKind.Get], Execute);
+
+        void Execute(OperationKind kind)
+        {
+            var operation = world.Clients.NewOperation(key, kind);
+            key.Add(operation);
+            script.Send(script.Leader.Node, operation)();
+        }
+    }
+}

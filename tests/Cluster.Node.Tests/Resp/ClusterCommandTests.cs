@@ -72,6 +72,7 @@ public class ClusterCommandTests
         (replica.HasLocalReplica, replica.State, replica.CommitLsn) = (true, ShardState.Replicating, 5);
         Assert.Equal("+OK", await client.CallAsync("READONLY"));
         Assert.True(await ReadsHereAsync());
+        Assert.Contains("TRYAGAIN", $"{await client.CallAsync("CLUSTER", "WAITBOOKMARK", "900:7:1")}", StringComparison.Ordinal);
         await client.CallAsync("CLUSTER", "WAITBOOKMARK", "0:7:1");
         await client.CallAsync("CLUSTER", "WAITBOOKMARK", "0:6:1");
         replica.CommitLsn = 6;

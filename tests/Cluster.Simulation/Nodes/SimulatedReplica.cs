@@ -101,6 +101,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
             or ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
             or SnapshotException { Problem: SnapshotProblem.NotNewer };
         isExpected |= cause is WalCorruptException or StateFileException && _world.Faults.Damage.HasStruck;
+        isExpected |= cause is SnapshotException { Problem: SnapshotProblem.NoSpace } && _world.Coverage.FullDisks > 0;
 
         if (!isExpected && !Node.Disk.HasCrashed)
             _world.Fail($"{this}: {cause!.Message} ({text})", cause);

@@ -46,7 +46,8 @@ internal static class ReshardAdvice
 
     private static string RemedyOfOverdue(ShardView shard) => shard.Leader is null
         ? $"shard {shard.Shard} has no leader. Bring back a majority of its replicas"
-        : $"`cluster slot list` shows the slots that have not read shard {shard.Shard} to its end. Start their consumers, or drop them";
+        : $"`cluster slot list` shows the slots that have not read shard {shard.Shard} to its end. Start their consumers, or drop them"
+            + ". If there are none, a voter of its new shards lacks the copy: start or replace that node";
 
     private static string Remedy(int shard, KeyRange keys) => keys switch
     {

@@ -63,6 +63,25 @@ public sealed class ShardHostTests : IDisposable, IBatchOwner
     }
 
     [Fact]
+    public void A_blocked_client_of_a_dropped_shard_goes_to_the_child_before_that_runs()
+    {
+        var (router, batch) = (_node.Services.Router, CommandBatch.Rent());
+        _host.Stop();
+        _host = new ShardHost(_node.Services with { HasSuccessor = () => true }, _node.Local, _node, _node);
+        _host.Start();
+        batch.Add(CommandKind.Get, "jobs"u8);
+        (batch.Owner, batch.Blocked) = (this, new BlockedCall(router.QueueOf(0), timeoutMillis: 0));
+        Assert.True(router.QueueOf(0).Submit(batch));
+        RunAll();
+
+        router.Adopt(router.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]).Finished.Without(0));
+        _host.Stop();
+        BlockedClients.PassOn(router, gone: 0);
+        Assert.False(batch.Blocked.IsDone);
+        Assert.Equal(1, router.QueueOf(router.Map.ShardOf(0, "jobs"u8)).Count);
+    }
+
+    [Fact]
     public void A_node_without_a_replica_never_names_itself_as_the_leader()
     {
         _host.Receive(new ShardInbound(ManualNode.Second, new NotAMemberMessage(5, 1)));

@@ -428,7 +428,7 @@ internal sealed class ShardReplica
         if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();
         _effects.Announce(now);
 
-        parts.TimeRecords.Tick(_leadership.Term, now);
+        parts.TimeRecords.Tick(_leadership.Term, now, _leadership.CanAppend);
         _effects.AnnounceHousekeeping(now);
 
         parts.Transfer.Tick(now);

@@ -44,12 +44,13 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
 
-    public void Tick(Term term, long now)
+    /// <param name="mayAppend">Without it, an ended segment waits for the leader's next record.</param>
+    public void Tick(Term term, long now, bool mayAppend = true)
     {
         bool freesSpace = now >= _checksSpaceAt && _store.NeedsNewSegment;
         if (now >= _checksSpaceAt) _checksSpaceAt = now + SpaceCheckMicros;
         if (freesSpace) _store.Log.EndSegment();
-        if (!context.Leadership.CanAppend) return;
+        if (!mayAppend) return;
         if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
         (long dueAt, bool isWanted, IsWanted) = (RecordDueAt, IsWanted, false);
         if (now < dueAt && !freesSpace) return;

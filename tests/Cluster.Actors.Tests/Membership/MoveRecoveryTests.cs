@@ -65,6 +65,7 @@ public sealed class MoveRecoveryTests
             [new(voters[0], topology, [Held(1, Open), Held(2, Filling)]), new(voters[1], topology, [Held(0, Sealed)])];
         var plan = RecoveryPlan.Make(reports, [.. First.Nodes.Skip(2).Select(node => node.Name)]);
         Assert.Equal([voters[1], voters[0], voters[1]], plan.Content.Placements.Select(one => one.Single()));
+        Assert.NotEqual(SurvivorReport.RecoveryOf(reports), plan.Content.Recovery);
         Assert.StartsWith("is filled again", MoveRecovery.TextOf(plan.Content, plan.Shards[3]), StringComparison.Ordinal);
 
         plan = RecoveryPlan.Make(reports[..1], [.. First.Nodes.Skip(1).Select(node => node.Name)]);

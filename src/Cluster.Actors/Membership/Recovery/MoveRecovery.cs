@@ -65,9 +65,10 @@ internal static class MoveRecovery
         if (outcome.FilledFrom is not { } parents) return null;
         string lost = string.Join(", ", map.ParentsOf(shard).Except(parents));
         return lost.Length == 0
-            ? $"is filled again from old shard {string.Join(", ", parents)}; MAY BE LOST: all writes that the survivors do not have there"
-            : $"LOST: its keys from old shard {lost}. The survivors have no whole copy of it ({map[shard].Keys}), and its node lacks "
-                + "that shard. Its SQLite databases, buckets and journals may be incomplete";
+            ? $"is filled again from old shard {string.Join(", ", parents)}, without replication slots; "
+                + "MAY BE LOST: all writes that the survivors do not have there"
+            : $"LOST or outdated: its keys from old shard {lost}. The survivors have no whole copy of it ({map[shard].Keys}), and its "
+                + "node lacks the newest of that shard. Its SQLite databases, buckets and journals may be incomplete";
     }
 
     /// <summary>For the operator. Null if no move is under way.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Storage.Keys;
@@ -53,7 +54,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             throw new RecoveryRefusedException("the survivors have a majority of every shard's replicas: nothing has to be given up. "
                 + "Start these nodes; the lost replicas are re-created automatically");
 
-        var lineage = topology.Lineage.Recovered(SurvivorReport.RecoveryOf(reports));
+        var recovery = SurvivorReport.RecoveryOf(reports);
         topology = topology with { Layout = MoveRecovery.Decide(topology.Layout, shard => PhasesOf(shard, reports)) };
         foreach (int shard in topology.Map.Serving)
         {
@@ -71,6 +72,9 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
                 decided[parent].Outcome.Holder == node), node == outcome.Holder));
             decided[child] = (outcome with { Holder = holder, FilledFrom = ParentsAt(holder) }, [holder]);
 
+            // Release 0.3.0 keeps the other holder. Survivors with different plans must reject each other.
+            if (holder != outcome.Holder) recovery = new Guid(SHA256.HashData(recovery.ToByteArray()).AsSpan(0, 16));
+
             int[] ParentsAt(Guid node) => [.. topology.Map.ParentsOf(child).Where(topology.Map.Runs).Where(parent =>
                 decided[parent].Outcome is { FilledFrom: { } older } filled
                     ? filled.Holder == node && older.Length == topology.Map.ParentsOf(parent).Length
@@ -78,6 +82,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
                         .Any(one => one.Node == node))];
         }
 
+        var lineage = topology.Lineage.Recovered(recovery);
         var metaVoters = decided[ShardId.Meta].Placement;
         ImmutableArray<ImmutableArray<Guid>> remaining =
             [.. Enumerable.Range(0, topology.ShardCount).Select(shard => decided.TryGetValue(shard, out var one) ? one.Placement : [])];

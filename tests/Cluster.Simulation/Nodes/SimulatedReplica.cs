@@ -101,6 +101,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
             or ShardFolderException { Problem: ShardFolderProblem.Missing or ShardFolderProblem.HalfCreated }
             or SnapshotException { Problem: SnapshotProblem.NotNewer };
         isExpected |= cause is WalCorruptException or StateFileException && _world.Faults.Damage.HasStruck;
+        isExpected |= cause is SnapshotException { Problem: SnapshotProblem.NoSpace } && _world.Coverage.FullDisks > 0;
 
         if (!isExpected && !Node.Disk.HasCrashed)
             _world.Fail($"{this}: {cause!.Message} ({text})", cause);
@@ -143,6 +144,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
         Checker.AfterMessage(this);
         if (Process.CellOf(Shard).Rest is { } rest && !ReferenceEquals(rest, restBefore))
             Shard.Checker.Rests.Published(this, rest);
+        _world.Moves?.Checker.AfterMessage(this);
         _world.Bugs?.AfterMessage(this);
         _world.Mix(this);
         Current = null;

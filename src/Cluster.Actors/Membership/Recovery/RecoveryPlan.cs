@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Storage.Keys;
@@ -20,7 +21,11 @@ public enum ShardRecoveryKind
 
 /// <param name="Holder">For <see cref="ShardRecoveryKind.KeepsQuorum"/>, the first surviving voter.</param>
 /// <param name="Replica">The holder's replica; null if the shard is lost.</param>
-public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica);
+public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica)
+{
+    /// <summary>For a child of which no survivor has the whole copy: the parents that its holder has. Otherwise null.</summary>
+    internal int[]? FilledFrom { get; init; }
+}
 
 /// <summary>
 /// The plan of an unsafe recovery: the survivors, and the replica that each shard continues from. Pure and deterministic: every survivor
@@ -28,6 +33,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 /// Invariants:
 /// I1 A shard whose survivors can elect a leader is never touched, unless it must take back its part in a move.
 /// I2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
+///    A partial copy of a move is worth nothing, so such a child continues where its parents are.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
@@ -48,7 +54,7 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             throw new RecoveryRefusedException("the survivors have a majority of every shard's replicas: nothing has to be given up. "
                 + "Start these nodes; the lost replicas are re-created automatically");
 
-        var lineage = topology.Lineage.Recovered(SurvivorReport.RecoveryOf(reports));
+        var recovery = SurvivorReport.RecoveryOf(reports);
         topology = topology with { Layout = MoveRecovery.Decide(topology.Layout, shard => PhasesOf(shard, reports)) };
         foreach (int shard in topology.Map.Serving)
         {
@@ -56,6 +62,27 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             if (isStuck && decided[shard].Outcome.Fate == ShardRecoveryKind.KeepsQuorum) decided[shard] = Alone(shard, reports, topology);
         }
 
+        // Parents have lower numbers, so one that is itself filled has its holder by then.
+        foreach (int child in topology.Map.Running)
+        {
+            var outcome = decided[child].Outcome;
+            if (decided[child].Placement.Length > 1 || !MoveRecovery.IsEmptied(topology, child, outcome.Replica?.Phase ?? default))
+                continue;
+            var holder = survivors.MaxBy(node => (ParentsAt(node).Length, ParentsAt(node).Count(parent =>
+                decided[parent].Outcome.Holder == node), node == outcome.Holder));
+            decided[child] = (outcome with { Holder = holder, FilledFrom = ParentsAt(holder) }, [holder]);
+
+            // Release 0.3.0 keeps the other holder. Survivors with different plans must reject each other.
+            if (holder != outcome.Holder) recovery = new Guid(SHA256.HashData(recovery.ToByteArray()).AsSpan(0, 16));
+
+            int[] ParentsAt(Guid node) => [.. topology.Map.ParentsOf(child).Where(topology.Map.Runs).Where(parent =>
+                decided[parent].Outcome is { FilledFrom: { } older } filled
+                    ? filled.Holder == node && older.Length == topology.Map.ParentsOf(parent).Length
+                    : NewestFirst(parent, reports).Where(static (one, rank) => rank == 0 || one.Held.Phase == MovePhase.Sealed)
+                        .Any(one => one.Node == node))];
+        }
+
+        var lineage = topology.Lineage.Recovered(recovery);
         var metaVoters = decided[ShardId.Meta].Placement;
         ImmutableArray<ImmutableArray<Guid>> remaining =
             [.. Enumerable.Range(0, topology.ShardCount).Select(shard => decided.TryGetValue(shard, out var one) ? one.Placement : [])];

@@ -8,13 +8,13 @@ namespace Cluster.Sqlite;
 
 /// <summary>
 /// The database file of a copy, for changes that bypass SQLite. They need a moment without readers, and leave the file in WAL mode.
-/// Close this process's connections before disposing it, because closing any descriptor of a file releases their POSIX locks.
 ///
 /// Invariants:
 /// I1. A WAL is dropped only for a change that has every page.
 /// I2. Pages change only under SQLite's exclusive lock, and together with the change counter, which makes readers drop their caches.
 /// I3. The magic is invalid while pages change. If the process dies then, readers get an error until the file is applied again.
 /// I4. The RESERVED lock is held throughout, which keeps other followers out.
+/// I5. The descriptor is closed only while no connection has the file. Closing it releases all POSIX locks of this process on that.
 /// </summary>
 internal sealed class CopyFile : IDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class CopyFile : IDisposable
         _shared = new RangeLock(_handle, path, SharedAt, SharedBytes);
         if (_reserved.TryTake())
             return;
-        _file.Dispose();
+        _ = CloseAsync();
         throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process already follows or writes {path}");
     }
 
@@ -114,7 +114,17 @@ internal sealed class CopyFile : IDisposable
     {
         // A child process shares the descriptor between fork and exec, and would keep the lock for that long.
         _reserved.Release();
-        _file.Dispose();
+        _ = CloseAsync();
+    }
+
+    private async Task CloseAsync()
+    {
+        using (_file)
+        {
+            while (!OperatingSystem.IsWindows() && !_shared.TryTake()) // I5
+                await Task.Delay(TimeSpan.FromSeconds(1)).ConfigureAwait(false);
+            _shared.Release();
+        }
     }
 
     private void WritePages(LtxDecoder decoder, PageChecksums? checksums)

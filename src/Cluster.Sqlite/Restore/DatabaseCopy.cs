@@ -5,7 +5,6 @@ namespace Cluster.Sqlite;
 
 /// <summary>
 /// A database that SQLite connections read while LTX files are applied to it.
-/// Close this process's connections before disposing it, because closing any descriptor of a file releases their POSIX locks.
 ///
 /// Invariants:
 /// I1. A file is verified before the first of its pages is written.

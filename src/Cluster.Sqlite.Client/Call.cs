@@ -9,8 +9,8 @@ namespace Cluster.Sqlite.Client;
 /// <param name="timeoutSeconds">0 is no limit.</param>
 internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken cancellation = default)
 {
-    // With the default limits, a node gives up waiting just after the call would. Its reply is definite, and a timeout here is not.
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    // The node gives up first. Its reply is definite, and a timeout here is not.
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5), ReplyTime = TimeSpan.FromSeconds(1);
 
     private readonly long _start = Stopwatch.GetTimestamp();
     private int _pauseMillis;
@@ -23,6 +23,11 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
 
     public TimeSpan ReplyTimeout =>
         timeoutSeconds is 0 or > int.MaxValue / 1000 ? Timeout.InfiniteTimeSpan : TimeSpan.FromSeconds(timeoutSeconds) + Grace;
+
+    /// <summary>How long an attempt may wait for the write lock, and how long it may run. Null without a limit.</summary>
+    public (TimeSpan Wait, TimeSpan Run)? Limits => ReplyTimeout == Timeout.InfiniteTimeSpan
+        ? null
+        : (TimeSpan.FromSeconds(timeoutSeconds) - Stopwatch.GetElapsedTime(_start), ReplyTimeout - ReplyTime);
 
     /// <summary>Before another attempt. The first pause is empty.</summary>
     public async Task PauseAsync()

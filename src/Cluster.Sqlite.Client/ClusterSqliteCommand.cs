@@ -64,10 +64,10 @@ public sealed class ClusterSqliteCommand : DbCommand
 
     public new SqliteParameter CreateParameter() => new();
 
-    public override int ExecuteNonQuery() => ExecuteReader().RecordsAffected;
+    public override int ExecuteNonQuery() => Changes(ExecuteReader());
 
     public override async Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken) =>
-        (await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false)).RecordsAffected;
+        Changes(await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false));
 
     public override object? ExecuteScalar() => FirstValue(ExecuteReader());
 
@@ -82,7 +82,15 @@ public sealed class ClusterSqliteCommand : DbCommand
     protected override Task<DbDataReader> ExecuteDbDataReaderAsync(CommandBehavior behavior, CancellationToken cancellationToken) =>
         RunAsync(behavior, isAsync: true, cancellationToken);
 
-    private static object? FirstValue(DbDataReader reader) => reader.Read() ? reader.GetValue(0) : null;
+    private static int Changes(DbDataReader reader)
+    {
+        using (reader) return reader.RecordsAffected;
+    }
+
+    private static object? FirstValue(DbDataReader reader)
+    {
+        using (reader) return reader.Read() ? reader.GetValue(0) : null;
+    }
 
     private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation)
     {
@@ -101,7 +109,7 @@ public sealed class ClusterSqliteCommand : DbCommand
             var call = new Call(isAsync, CommandTimeout, running.Token);
             var results = await connection.Session.ExecuteAsync(statements, call).ConfigureAwait(false);
             WasLocal = results is [{ IsLocal: true }, ..];
-            return new ResultReader(results, behavior.HasFlag(CommandBehavior.CloseConnection) ? connection : null);
+            return new ResultReader(results, connection, behavior.HasFlag(CommandBehavior.CloseConnection));
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {

@@ -1,12 +1,14 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Data.Sqlite;
 
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// A connection to a SQLite database in a cluster, such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.
-/// Opening it contacts no node, and it outlives failovers. One thread uses it at a time.
+/// Opening it contacts no node, and it outlives failovers. Its pragmas, counters and temporary tables last until it is disposed.
+/// One thread uses it at a time.
 /// </summary>
 public sealed class ClusterSqliteConnection : DbConnection
 {
@@ -14,6 +16,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     private RemoteDatabase? _database;
     private Session? _session;
     private int? _defaultTimeout;
+    private bool _isOpen;
 
     public ClusterSqliteConnection()
     {
@@ -27,7 +30,8 @@ public sealed class ClusterSqliteConnection : DbConnection
         get => _connectionString;
         set
         {
-            if (_session is not null) throw new InvalidOperationException("Close the connection before changing its connection string.");
+            if (_isOpen) throw new InvalidOperationException("Close the connection before changing its connection string.");
+            if (value != _connectionString) EndSession();
             _database = string.IsNullOrEmpty(value) ? null : RemoteDatabase.Of(value);
             _connectionString = value ?? "";
         }
@@ -46,13 +50,13 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     /// <summary>Asks the cluster for the version of its SQLite.</summary>
     public override string ServerVersion =>
-        (string)RunAsync("SELECT sqlite_version() FROM pragma_user_version", isAsync: false).GetAwaiter().GetResult()[0].Rows[0][0];
+        (string)RunAsync("SELECT sqlite_version() FROM pragma_user_version", isAsync: false).GetAwaiter().GetResult()[0].Rows.First()[0];
 
-    public override ConnectionState State => _session is null ? ConnectionState.Closed : ConnectionState.Open;
+    public override ConnectionState State => _isOpen ? ConnectionState.Open : ConnectionState.Closed;
 
     internal RemoteDatabase Remote => _database ?? throw new InvalidOperationException("The connection has no connection string.");
 
-    internal Session Session => _session ?? throw new InvalidOperationException("The connection is not open.");
+    internal Session Session => _isOpen ? _session! : throw new InvalidOperationException("The connection is not open.");
 
     internal ClusterSqliteTransaction? Transaction { get; set; }
 
@@ -63,18 +67,43 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     public override void Open()
     {
-        if (_session is not null) return;
-        _session = new(Remote);
+        if (_isOpen) return;
+        (_session ??= new(Remote)).Open();
+        _isOpen = true;
         OnStateChange(new(ConnectionState.Closed, ConnectionState.Open));
     }
 
-    /// <summary>Rolls an open transaction back, without waiting.</summary>
+    /// <summary>Rolls back the transaction of BeginTransaction. As on a file, one that was begun with SQL stays open.</summary>
     public override void Close()
     {
-        if (_session is null) return;
-        _session.Dispose();
-        (_session, Transaction) = (null, null);
-        OnStateChange(new(ConnectionState.Open, ConnectionState.Closed));
+        if (!_isOpen) return;
+        try
+        {
+            Transaction?.Dispose();
+        }
+        finally
+        {
+            (_isOpen, Transaction) = (false, null);
+            _session?.Close();
+            OnStateChange(new(ConnectionState.Open, ConnectionState.Closed));
+        }
+    }
+
+    public override async Task CloseAsync()
+    {
+        if (Transaction is { } open) await open.DisposeAsync().ConfigureAwait(false);
+        Close();
+    }
+
+    public override DataTable GetSchema() => GetSchema(DbMetaDataCollectionNames.MetaDataCollections);
+
+    public override DataTable GetSchema(string collectionName) => GetSchema(collectionName, []);
+
+    /// <summary>The collections of Microsoft.Data.Sqlite, none of which depends on the database.</summary>
+    public override DataTable GetSchema(string collectionName, string?[] restrictionValues)
+    {
+        using var file = new SqliteConnection();
+        return file.GetSchema(collectionName, restrictionValues);
     }
 
     public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("Use a connection for each database.");
@@ -92,6 +121,13 @@ public sealed class ClusterSqliteConnection : DbConnection
     internal Task<List<StatementResult>> RunAsync(string sql, bool isAsync, CancellationToken cancellation = default) =>
         Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, DefaultTimeout, cancellation));
 
+    /// <summary>Rolls an open transaction back, without waiting.</summary>
+    internal void EndSession()
+    {
+        _session?.Dispose();
+        (_session, Transaction) = (null, null);
+    }
+
     protected override DbCommand CreateDbCommand() => CreateCommand();
 
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
@@ -103,7 +139,12 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing) Close();
+        if (disposing)
+        {
+            EndSession();
+            Close();
+        }
+
         base.Dispose(disposing);
     }
 
@@ -111,7 +152,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     {
         if (level is IsolationLevel.Chaos or IsolationLevel.Snapshot) throw new ArgumentException($"SQLite lacks the level {level}.");
         if (Transaction is not null) throw new InvalidOperationException("The connection has a transaction already. Use a savepoint.");
-        string sql = deferred ? "BEGIN" : "BEGIN IMMEDIATE";
+        string sql = deferred || level == IsolationLevel.ReadUncommitted ? "BEGIN" : "BEGIN IMMEDIATE";
         await RunAsync(sql, isAsync, cancellation).ConfigureAwait(false);
         return Transaction = new(this);
     }

@@ -17,7 +17,10 @@ public sealed class ClusterSqliteException : SqliteException
 
     internal bool IsMissingDatabase { get; private init; }
 
-    internal static ClusterSqliteException NotCommitted(string cause) => new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true);
+    internal bool IsStreamExpired { get; private init; }
+
+    internal static ClusterSqliteException NotCommitted(string cause, bool isStreamExpired = false) =>
+        new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsStreamExpired = isStreamExpired };
 
     internal static ClusterSqliteException Unknown(string cause) =>
         new($"The outcome is unknown: {cause}", SQLITE_IOERR) { IsOutcomeUnknown = true };

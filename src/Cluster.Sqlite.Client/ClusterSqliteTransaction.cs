@@ -63,6 +63,6 @@ internal sealed class ClusterSqliteTransaction(ClusterSqliteConnection connectio
     {
         ArgumentNullException.ThrowIfNull(savepointName);
         CheckOpen();
-        await connection.RunAsync($"{verb} \"{savepointName.Replace("\"", "\"\"")}\"", isAsync, cancellation).ConfigureAwait(false);
+        await connection.RunAsync($"{verb} {SqlText.Quote(savepointName)}", isAsync, cancellation).ConfigureAwait(false);
     }
 }

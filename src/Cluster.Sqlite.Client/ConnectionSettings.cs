@@ -34,7 +34,7 @@ internal sealed class ConnectionSettings
         TimeoutSeconds = Number("seconds", "Default Timeout", "Command Timeout") ?? DefaultTimeoutSeconds;
         MaxStaleness = TimeSpan.FromMilliseconds(Number("milliseconds", "Max Staleness") ?? 0);
         LocalReads = Flag("Local Reads") ?? true;
-        ForeignKeys = Flag("Foreign Keys") ?? true;
+        ForeignKeys = Flag("Foreign Keys");
         Create = Flag("Create") ?? false;
 
         if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
@@ -59,7 +59,7 @@ internal sealed class ConnectionSettings
 
     public bool LocalReads { get; }
 
-    public bool ForeignKeys { get; }
+    public bool? ForeignKeys { get; }
 
     public bool Create { get; }
 

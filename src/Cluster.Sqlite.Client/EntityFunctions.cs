@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using SQLitePCL;
@@ -11,13 +12,15 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal static class EntityFunctions
 {
-    private const int Innocuous = 0x200000;
-    private const int Pure = SQLITE_DETERMINISTIC | Innocuous;
+    public const int Innocuous = 0x200000;
+    public const int Pure = SQLITE_DETERMINISTIC | Innocuous;
+
     private const NumberStyles DecimalStyle = NumberStyles.Number | NumberStyles.AllowExponent;
 
     // The timeout covers a match, but not the construction of the automaton.
-    private const int PatternLengthMax = 1000;
+    private const int PatternLengthMax = 1000, PatternsMax = 32;
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
+    private static readonly ConcurrentDictionary<string, Regex> Patterns = new();
 
     // Scale 1 at least and no further zeros, as Microsoft.Data.Sqlite stores decimals. EF Core compares them as text.
     private static readonly string DecimalFormat = "0.0" + new string('#', 27);
@@ -38,9 +41,22 @@ internal static class EntityFunctions
         Check(sqlite3_create_collation(db, "EF_DECIMAL", null, (object _, string a, string b) => Compare(a, b)));
     }
 
-    private static bool IsMatch(string pattern, string text) => pattern.Length <= PatternLengthMax
-        ? Regex.IsMatch(text, pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout)
-        : throw new ArgumentException($"the pattern is longer than {PatternLengthMax} characters");
+    private static bool IsMatch(string pattern, string text) => Patterns.GetOrAdd(pattern, Compile).IsMatch(text);
+
+    private static Regex Compile(string pattern)
+    {
+        if (pattern.Length > PatternLengthMax) throw new ArgumentException($"the pattern is longer than {PatternLengthMax} characters");
+        if (Patterns.Count >= PatternsMax) Patterns.Clear();
+        try
+        {
+            return new(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
+        }
+        catch (NotSupportedException)
+        {
+            // Lookarounds, backreferences and large counts need backtracking.
+            return new(pattern, RegexOptions.CultureInvariant, MatchTimeout);
+        }
+    }
 
     /// <summary>A collation cannot fail, so text that is no decimal sorts last.</summary>
     private static int Compare(string a, string b) => (Parse(a), Parse(b)) switch

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -7,27 +8,44 @@ using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;
 
-internal sealed record Column(string Name, string? DeclaredType);
+/// <param name="Origin">Its name in the table. Null for an expression.</param>
+internal sealed record Column(string Name, string? DeclaredType, string? Table, string? Origin);
 
 /// <param name="Changes">Null for a query.</param>
-internal sealed record StatementResult(Column[] Columns, List<object[]> Rows, long? Changes, bool IsLocal = false);
+/// <param name="Buffer">Holds the rows of all results of its command.</param>
+internal sealed record StatementResult(
+    Column[] Columns, IEnumerable<object[]> Rows, long? Changes, RowBuffer? Buffer = null, bool IsLocal = false);
 
 /// <summary>A committed state. A database that is deleted and created again has a new id, and counts anew.</summary>
 internal sealed record Position(string DatabaseId, long Txid);
 
 /// <param name="Results">Of the statements before the one that failed.</param>
+/// <param name="IsResting">The baton holds all of the stream's state. Null from a writer of 0.3.0, which knows no sessions.</param>
 internal sealed record PipelineReply(
-    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction);
+    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool? IsResting);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
 {
-    public static ReadOnlyMemory<byte> Write(string? baton, Statement[] statements, bool closes)
+    // It loads SQLite, which knows the time zone.
+    static Hrana() => RuntimeHelpers.RunClassConstructor(typeof(Microsoft.Data.Sqlite.SqliteConnection).TypeHandle);
+
+    public static ReadOnlyMemory<byte> Write(string? baton, Statement[] statements, bool closes, Call call, bool switchesKeys = false)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         json.WriteStartObject();
         json.WriteString("baton", baton);
+        json.WriteStartObject("session");
+        json.WriteBase64String("zone", ZoneTable.Local);
+        if (switchesKeys) json.WriteBoolean("switches_keys", true);
+        if (call.Limits is var (wait, run))
+        {
+            json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));
+            json.WriteNumber("run_ms", uint.CreateSaturating(run.TotalMilliseconds));
+        }
+
+        json.WriteEndObject();
         json.WriteStartArray("requests");
         if (statements.Length > 0)
         {
@@ -48,8 +66,11 @@ internal static class Hrana
         return buffer.WrittenMemory;
     }
 
-    public static PipelineReply Read(JsonElement reply)
+    public static PipelineReply Read(RowBuffer body)
     {
+        long rowsAt = EndOfLine(body);
+        using var document = JsonDocument.Parse(body.Read(0, rowsAt));
+        var reply = document.RootElement;
         var results = new List<StatementResult>();
         ClusterSqliteException? error = null;
         bool isInTransaction = false;
@@ -61,7 +82,8 @@ internal static class Hrana
             }
             else if (response.TryGetProperty("result", out var batch))
             {
-                results.AddRange(batch.GetProperty("step_results").EnumerateArray().TakeWhile(IsSet).Select(ReadResult));
+                var steps = batch.GetProperty("step_results").EnumerateArray().TakeWhile(IsSet);
+                results.AddRange(steps.Select(step => ReadResult(step, body, rowsAt)));
                 error = batch.GetProperty("step_errors").EnumerateArray().Where(IsSet).Select(ReadError).FirstOrDefault();
             }
             else if (response.TryGetProperty("is_autocommit", out var isAutocommit))
@@ -72,7 +94,9 @@ internal static class Hrana
 
         var txid = reply.GetProperty("txid");
         var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64()) : null;
-        return new(reply.Text("baton"), position, results, error, isInTransaction);
+        bool? isResting = reply.TryGetProperty("is_resting", out var resting) ? resting.GetBoolean() : null;
+        if (error is not null) body.Dispose();
+        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting);
     }
 
     public static string? Text(this JsonElement parent, string name) =>
@@ -124,12 +148,28 @@ internal static class Hrana
 
     private static bool IsSet(JsonElement value) => value.ValueKind != JsonValueKind.Null;
 
-    private static StatementResult ReadResult(JsonElement result)
+    private static long EndOfLine(RowBuffer body)
     {
-        Column[] columns = [.. result.GetProperty("cols").EnumerateArray().Select(c => new Column(c.Text("name")!, c.Text("decltype")))];
-        var rows = result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray());
+        Span<byte> piece = stackalloc byte[1024];
+        for (long at = 0; at < body.Length; at += piece.Length)
+        {
+            piece = piece[..(int)Math.Min(piece.Length, body.Length - at)];
+            body.Read(at, piece);
+            if (piece.IndexOf((byte)'\n') is >= 0 and var found) return at + found + 1;
+        }
+
+        return body.Length;
+    }
+
+    private static StatementResult ReadResult(JsonElement result, RowBuffer body, long rowsAt)
+    {
+        var columns = result.GetProperty("cols").EnumerateArray()
+            .Select(c => new Column(c.Text("name")!, c.Text("decltype"), c.Text("table"), c.Text("origin"))).ToArray();
+        var rows = result.TryGetProperty("packed_rows", out var range)
+            ? PackedRows.Read(body, rowsAt + range[0].GetInt64(), rowsAt + range[1].GetInt64(), columns.Length)
+            : [.. result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray())];
         bool isQuery = columns.Length > 0 && result.GetProperty("is_readonly").GetBoolean();
-        return new(columns, [.. rows], isQuery ? null : result.GetProperty("affected_row_count").GetInt64());
+        return new(columns, rows, isQuery ? null : result.GetProperty("affected_row_count").GetInt64(), body);
     }
 
     private static object ReadValue(JsonElement value) => value.Text("type") switch

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using static SQLitePCL.raw;
 
@@ -10,12 +11,13 @@ namespace Cluster.Sqlite.Client;
 /// <param name="Path">Below the database's route.</param>
 /// <param name="MayCommit">Whether the outcome is unknown if the reply is lost.</param>
 internal sealed record Request<T>(
-    HttpMethod Method, string Path, Func<JsonElement, T> Read, ReadOnlyMemory<byte> Body = default, bool MayCommit = false);
+    HttpMethod Method, string Path, Func<RowBuffer, T> Read, ReadOnlyMemory<byte> Body = default, bool MayCommit = false);
 
 /// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and never sends a request twice.</summary>
 internal sealed class NodeClient(ConnectionSettings settings)
 {
     private const string ClusterCertificateName = "cluster.internal";
+    private const int MemoryBytesMax = 32 << 20;
 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
@@ -49,6 +51,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
             var body = new Body(request.Body) { Headers = { ContentType = new("application/json") } };
             using var message = new HttpRequestMessage(request.Method, url) { Content = body };
             message.Headers.Authorization = settings.Credentials;
+            message.Headers.Accept.ParseAdd("application/octet-stream, application/json");
             // A node refuses a body that is too large by closing the connection, which would hide its reply.
             message.Headers.ExpectContinue = request.Body.Length > 1 << 20;
             using var watch = nodes.Length > 1 ? new PeriodicTimer(WatchInterval) : null;
@@ -59,12 +62,15 @@ internal sealed class NodeClient(ConnectionSettings settings)
             try
             {
                 using var response = call.IsAsync
-                    ? await _http.SendAsync(message, limit.Token).ConfigureAwait(false)
-                    : _http.Send(message, limit.Token);
+                    ? await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
+                    : _http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
                 if (response.StatusCode >= HttpStatusCode.InternalServerError) Leave(node);
-                if (!response.IsSuccessStatusCode) throw Refusal(node, response, request.MayCommit);
-                using var document = JsonDocument.Parse(response.Content.ReadAsStream(CancellationToken.None));
-                return request.Read(document.RootElement);
+                var reply = await DownloadAsync(response, call, limit).ConfigureAwait(false);
+                return response.IsSuccessStatusCode ? request.Read(reply) : throw Refusal(node, response, reply, request.MayCommit);
+            }
+            catch (RowBufferException error)
+            {
+                throw request.MayCommit ? ClusterSqliteException.Unknown(error.Message) : new(error.Message, SQLITE_FULL);
             }
             catch (Exception error) when (error is not ClusterSqliteException)
             {
@@ -80,6 +86,32 @@ internal sealed class NodeClient(ConnectionSettings settings)
         throw unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
             ? new ClusterSqliteException($"TLS failed. {causes}", SQLITE_CANTOPEN)
             : ClusterSqliteException.NotCommitted($"no node can be reached. {causes}");
+    }
+
+    /// <summary>A large reply may take any time, as long as its parts arrive.</summary>
+    private static async Task<RowBuffer> DownloadAsync(HttpResponseMessage response, Call call, CancellationTokenSource limit)
+    {
+        long length = response.Content.Headers.ContentLength ?? 0;
+        var reply = new RowBuffer(folder: null, bytes => Math.Max(bytes, length) <= MemoryBytesMax);
+        try
+        {
+            var from = response.Content.ReadAsStream(limit.Token);
+            using var unblock = call.IsAsync ? default : limit.Token.Register(response.Dispose);
+            for (int count = -1; count != 0; reply.Advance(count))
+            {
+                limit.CancelAfter(call.ReplyTimeout);
+                var room = reply.GetMemory();
+                count = call.IsAsync ? await from.ReadAsync(room, limit.Token).ConfigureAwait(false) : from.Read(room.Span);
+            }
+
+            limit.Token.ThrowIfCancellationRequested();
+            return reply;
+        }
+        catch
+        {
+            reply.Dispose();
+            throw;
+        }
     }
 
     private static ClusterSqliteException Unanswered(string cause, bool mayCommit) =>
@@ -128,10 +160,9 @@ internal sealed class NodeClient(ConnectionSettings settings)
         if (settings.Nodes[current] == node) Interlocked.CompareExchange(ref _current, (current + 1) % settings.Nodes.Length, current);
     }
 
-    private ClusterSqliteException Refusal(Uri node, HttpResponseMessage response, bool mayCommit)
+    private ClusterSqliteException Refusal(Uri node, HttpResponseMessage response, RowBuffer reply, bool mayCommit)
     {
-        using var reader = new StreamReader(response.Content.ReadAsStream());
-        string text = reader.ReadToEnd().Trim();
+        string text = Encoding.UTF8.GetString(reply.Read(0, reply.Length)).Trim();
         string? code = null;
         if (response.Content.Headers.ContentType?.MediaType == "application/json")
         {
@@ -143,7 +174,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         string cause = $"{node.Authority} replied {status}: {text[..Math.Min(text.Length, 500)]}";
         return (status, code) switch
         {
-            (_, "NOT_COMMITTED" or "STREAM_EXPIRED") or (429, _) => ClusterSqliteException.NotCommitted(cause),
+            (_, "NOT_COMMITTED" or "STREAM_EXPIRED") or (429, _) => ClusterSqliteException.NotCommitted(cause, code == "STREAM_EXPIRED"),
             (_, "DATABASE_NOT_FOUND") => ClusterSqliteException.Missing(settings.Database),
             (404, _) when response.RequestMessage!.Method == HttpMethod.Delete => ClusterSqliteException.Missing(settings.Database),
             // Even 503 proves nothing: proxies send it when a node dies under a request.

@@ -88,7 +88,7 @@ internal sealed class RemoteDatabase
     private async Task<Position?> ConfirmAsync(Call call)
     {
         long askedAt = TimeProvider.System.GetTimestamp();
-        var reply = await SendAsync(Hrana.Write(null, Probe, closes: true), false, call, call.Cancellation).ConfigureAwait(false);
+        var reply = await SendAsync(Hrana.Write(null, Probe, closes: true, call), false, call, call.Cancellation).ConfigureAwait(false);
         if (reply.Error is { } error) throw error;
         if (reply.Position is not null) _floor.Confirm(askedAt);
         return reply.Position;

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using Microsoft.Data.Sqlite;
+using SQLitePCL;
 using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;
@@ -9,7 +11,7 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal static class ReplicaQuery
 {
-    private const long ResultBytesMax = 64 << 20;
+    private const long ResultBytesMax = 1L << 30, MemoryBytesMax = 8 << 20;
     private const int StepsPerCheck = 1000;
 
     /// <summary>Null after an error or at the limit. The writer then gives the answer, or the error that counts.</summary>
@@ -19,45 +21,56 @@ internal static class ReplicaQuery
         {
             DataSource = path, Mode = SqliteOpenMode.ReadOnly, Pooling = false, DefaultTimeout = 1,
         };
+        var rows = new RowBuffer(folder: null, bytes => bytes <= MemoryBytesMax);
+        var (clock, limit) = (Stopwatch.StartNew(), call.Limits?.Run);
+        List<StatementResult>? results = null;
         try
         {
             using var connection = new SqliteConnection(options.ConnectionString);
             connection.Open();
             EntityFunctions.Register(connection.Handle!);
+            sqlite3_set_authorizer(connection.Handle, (strdelegate_authorizer)Authorize, null);
             sqlite3_progress_handler(
-                connection.Handle, StepsPerCheck, _ => call.HasTime && !call.Cancellation.IsCancellationRequested ? 0 : 1, null);
-            return Run(connection, queries);
+                connection.Handle, StepsPerCheck, _ => clock.Elapsed > limit || call.Cancellation.IsCancellationRequested ? 1 : 0, null);
+            return results = Run(connection, queries, rows);
         }
-        catch (SqliteException error)
+        catch (Exception error) when (error is SqliteException or RowBufferException or InsufficientMemoryException)
         {
             call.Cancellation.ThrowIfCancellationRequested();
-            return error.SqliteErrorCode == SQLITE_INTERRUPT
+            return error is SqliteException { SqliteErrorCode: SQLITE_INTERRUPT }
                 ? throw new ClusterSqliteException("The query did not end within the command's timeout.", SQLITE_INTERRUPT)
                 : null;
         }
+        finally
+        {
+            if (results is null) rows.Dispose();
+        }
     }
 
-    private static List<StatementResult>? Run(SqliteConnection connection, Statement[] queries)
+    /// <summary>A view can hide a question about the session, which only the writer has.</summary>
+    private static int Authorize(object state, int action, string? first, string? second, string? database, string? view) =>
+        (action == SQLITE_FUNCTION && Statement.CounterOf(second!.ToUpperInvariant()) != Counters.None)
+        || (action == SQLITE_READ && first!.StartsWith("pragma_", StringComparison.OrdinalIgnoreCase)) ? SQLITE_DENY : SQLITE_OK;
+
+    private static List<StatementResult>? Run(SqliteConnection connection, Statement[] queries, RowBuffer rows)
     {
         var results = new List<StatementResult>();
-        long bytes = 0;
         foreach (var query in queries)
         {
             using var command = new SqliteCommand(query.Sql, connection);
             foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
             using var reader = command.ExecuteReader();
-            var columns = new Column[reader.FieldCount];
-            for (int i = 0; i < columns.Length; i++)
-                columns[i] = new(reader.GetName(i), sqlite3_column_decltype(reader.Handle, i).utf8_to_string());
-            results.Add(new(columns, [], Changes: null, IsLocal: true));
+            var (row, start) = (reader.Handle!, rows.Length);
+            var columns = Enumerable.Range(0, reader.FieldCount).Select(i => new Column(
+                reader.GetName(i), sqlite3_column_decltype(row, i).utf8_to_string(),
+                sqlite3_column_table_name(row, i).utf8_to_string(), sqlite3_column_origin_name(row, i).utf8_to_string())).ToArray();
             while (reader.Read())
             {
-                var row = new object[columns.Length];
-                reader.GetValues(row);
-                foreach (object value in row) bytes += 32 + ((value as string)?.Length ?? (value as byte[])?.Length ?? 0);
-                if (bytes > ResultBytesMax) return null;
-                results[^1].Rows.Add(row);
+                PackedRows.Write(row, rows);
+                if (rows.Length > ResultBytesMax) return null;
             }
+
+            results.Add(new(columns, PackedRows.Read(rows, start, rows.Length, columns.Length), Changes: null, rows, IsLocal: true));
         }
 
         return results;

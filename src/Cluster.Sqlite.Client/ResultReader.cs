@@ -4,14 +4,16 @@ using System.Data.Common;
 
 namespace Cluster.Sqlite.Client;
 
-/// <summary>Reads results that are in memory, so it holds no lock and no failover can interrupt it.</summary>
-internal sealed class ResultReader(List<StatementResult> results, DbConnection? connectionToClose) : DbDataReader
+/// <summary>Reads results that have arrived whole, so it holds no lock and no failover can interrupt it.</summary>
+internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteConnection connection, bool closesConnection) : DbDataReader
 {
     private readonly List<StatementResult> _sets = results.FindAll(result => result.Columns.Length > 0);
     private readonly Dictionary<int, Type> _seenTypes = [];
     private (object Stored, object Value) _converted;
     private int _set;
-    private int _row = -1;
+    private IEnumerator<object[]>? _rows;
+    private object[]? _first;
+    private object[]? _row;
     private bool _isClosed;
 
     public override int Depth => 0;
@@ -20,7 +22,7 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
 
     public override int FieldCount => Current?.Columns.Length ?? 0;
 
-    public override bool HasRows => !_isClosed && Current?.Rows.Count > 0;
+    public override bool HasRows => !_isClosed && First is not null;
 
     public override int RecordsAffected =>
         results.Exists(result => result.Changes is not null) ? int.CreateSaturating(results.Sum(result => result.Changes ?? 0)) : -1;
@@ -30,26 +32,30 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
 
     private StatementResult Set => Current ?? throw new InvalidOperationException("The reader has no result.");
 
-    private object[] Row =>
-        Set.Rows is var rows && (uint)_row < rows.Count ? rows[_row] : throw new InvalidOperationException("The reader is not on a row.");
+    private object[] Row => Current is not null && _row is { } row ? row : throw new InvalidOperationException("The reader is on no row.");
+
+    private object[]? First => _first ??= Current?.Rows.FirstOrDefault();
 
     public override object this[int ordinal] => GetValue(ordinal);
 
     public override object this[string name] => GetValue(GetOrdinal(name));
 
-    public override bool Read() => Current is { } set && ++_row < set.Rows.Count;
+    public override bool Read() =>
+        Current is { } set && (_row = (_rows ??= set.Rows.GetEnumerator()).MoveNext() ? _rows.Current : null) is not null;
 
     public override bool NextResult()
     {
-        (_set, _row) = (_set + 1, -1);
+        (_set, _rows, _first, _row) = (_set + 1, null, null, null);
         _seenTypes.Clear();
         return Current is not null;
     }
 
     public override void Close()
     {
-        if (!_isClosed) connectionToClose?.Close();
+        if (_isClosed) return;
         _isClosed = true;
+        results.ForEach(result => result.Buffer?.Dispose());
+        if (closesConnection) connection.Close();
     }
 
     public override IEnumerator GetEnumerator() => new DbEnumerator(this);
@@ -76,12 +82,12 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
         ? _seenTypes[ordinal] = value.GetType()
         : _seenTypes.GetValueOrDefault(ordinal) ?? Affinity(ordinal);
 
-    public override object GetValue(int ordinal) => At(Row, ordinal);
+    public override object GetValue(int ordinal) => Plain(At(Row, ordinal));
 
     public override int GetValues(object[] values)
     {
         int count = Math.Min(values.Length, Row.Length);
-        Array.Copy(Row, values, count);
+        for (int i = 0; i < count; i++) values[i] = GetValue(i);
         return count;
     }
 
@@ -91,6 +97,7 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
     {
         if (typeof(T) == typeof(Stream)) return (T)(object)GetStream(ordinal);
         if (typeof(T) == typeof(TextReader)) return (T)(object)GetTextReader(ordinal);
+        if (typeof(T) == typeof(byte[]) && At(Row, ordinal) is RawText text) return (T)(object)text.Bytes;
         object value = GetValue(ordinal);
         return value is DBNull && value is not T
             ? throw new InvalidOperationException($"Column {ordinal}, {GetName(ordinal)}, is NULL. Ask IsDBNull first.")
@@ -129,7 +136,7 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
     public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
         CopyPart(ConvertOnce<string>(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
 
-    /// <summary>Names and types. The protocol does not say from which table a column comes.</summary>
+    /// <summary>Names and types. With keys, a DataTable would merge or refuse the rows of a join.</summary>
     public override DataTable GetSchemaTable()
     {
         var table = new DataTable("SchemaTable");
@@ -142,6 +149,8 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
         for (int i = 0; i < Set.Columns.Length; i++) table.Rows.Add(GetName(i), i, -1, CommonType(i), GetDataTypeName(i), true);
         return table;
     }
+
+    private static object Plain(object value) => value is RawText raw ? raw.Text : value;
 
     private static T At<T>(T[] items, int ordinal) =>
         (uint)ordinal < items.Length ? items[ordinal] : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "No such column.");
@@ -165,19 +174,36 @@ internal sealed class ResultReader(List<StatementResult> results, DbConnection? 
     }
 
     /// <summary>Before the first Read, types are those of the first row.</summary>
-    private object Peek(int ordinal) => Set.Rows.ElementAtOrDefault(Math.Max(_row, 0)) is { } row ? At(row, ordinal) : DBNull.Value;
+    private object Peek(int ordinal) => (_rows is null ? First : _row) is { } row ? Plain(At(row, ordinal)) : DBNull.Value;
 
     /// <summary>A DataTable converts each value to this type. A NUMERIC column has 10.00 as an integer, and 10.75 as a real.</summary>
     private Type CommonType(int ordinal)
     {
         const long exactMax = 1L << 53;
-        var values = Set.Rows.Select(row => row[ordinal]).Where(value => value is not DBNull).ToList();
+        var values = Set.Rows.Select(row => Plain(row[ordinal])).Where(value => value is not DBNull);
         return values.Select(value => value.GetType()).Distinct().ToArray() switch
         {
-            [] => Affinity(ordinal),
+            [] => TypeInTable(Set.Columns[ordinal]) ?? Affinity(ordinal),
             [var only] => only,
-            _ => values.TrueForAll(value => value is double or (>= -exactMax and <= exactMax)) ? typeof(double) : typeof(object),
+            _ => values.All(value => value is double or (>= -exactMax and <= exactMax)) ? typeof(double) : typeof(object),
         };
+    }
+
+    /// <summary>The most frequent one, which Microsoft.Data.Sqlite reports.</summary>
+    private Type? TypeInTable(Column column)
+    {
+        if (column is not { Table: { } table, Origin: { } origin } || connection.State != ConnectionState.Open) return null;
+        string name = SqlText.Quote(origin);
+        string sql = $"SELECT {name} FROM {SqlText.Quote(table)} WHERE {name} NOTNULL GROUP BY typeof({name}) ORDER BY count() DESC";
+        try
+        {
+            var found = connection.RunAsync(sql + " LIMIT 1", isAsync: false).GetAwaiter().GetResult()[0].Rows;
+            return found.Select(row => Plain(row[0]).GetType()).FirstOrDefault();
+        }
+        catch (ClusterSqliteException error) when (error.SqliteErrorCode == SQLitePCL.raw.SQLITE_ERROR)
+        {
+            return null; // A later statement has dropped the table.
+        }
     }
 
     private Type Affinity(int ordinal)

@@ -1,33 +1,55 @@
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// The life of an open connection. It gets a stream on the writer with its first statement that is no query.
+/// The life of a connection, across Open and Close. It gets a stream with its first statement that is no query.
+/// Without a transaction or temporary objects that stream rests: its baton holds its state, and works on any later writer.
 ///
 /// Invariants:
 /// I1. A command is repeated, and an error is transient, only if nothing of that command was or can be committed.
 /// I2. No statement of a transaction runs outside it. After the loss of its stream, all fail until the application ends it.
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
 /// </summary>
-internal sealed class Session : IDisposable
+internal sealed class Session(RemoteDatabase database) : IDisposable
 {
     // The writer ends a transaction after 10 s without a request, which is how it learns that this process has died.
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
 
-    private readonly RemoteDatabase _database;
     private readonly SessionState _state = new();
     private readonly SemaphoreSlim _turn = new(1);
     private Timer? _keepAlive;
     private string? _baton;
+    private bool _isResting;
+    private volatile bool _isOpen;
 
-    public Session(RemoteDatabase database)
-    {
-        _database = database;
-        if (!database.Settings.ForeignKeys) _state.Ran(SqlText.Split("PRAGMA foreign_keys = 0"), isInTransaction: false);
-    }
+    /// <summary>Settings that precede the next command.</summary>
+    private Statement[] _unsent = [];
 
     public bool IsInTransaction => _state.IsInTransaction;
 
+    /// <summary>False if the last reply came from a writer of 0.3.0.</summary>
+    public bool CanSwitchKeys { get; private set; }
+
+    /// <summary>Lets PRAGMA foreign_keys act inside a transaction. Call <see cref="SetForeignKeys"/> after that has ended.</summary>
+    public bool SwitchesKeys { get; set; }
+
     private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary);
+
+    public void Open()
+    {
+        _isOpen = true;
+        if (database.Settings.ForeignKeys is { } isOn) SetForeignKeys(isOn);
+    }
+
+    /// <summary>The application may never come back, so the stream is left to the writer's idle limits.</summary>
+    public void Close()
+    {
+        _isOpen = false;
+        _ = InTurnAsync(() =>
+        {
+            _state.Close();
+            if (_baton is not null && !_isResting && !NeedsStream) Abandon(pending: null); // It has a place on a writer of 0.3.0.
+        });
+    }
 
     public async Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
     {
@@ -49,18 +71,14 @@ internal sealed class Session : IDisposable
         }
     }
 
-    /// <summary>Between transactions. It holds even if it fails, so that no error leaves a connection without its checks.</summary>
-    public async Task SetForeignKeysAsync(bool isOn, Call call)
-    {
-        var pragma = SqlText.Split(isOn ? "PRAGMA foreign_keys = 1" : "PRAGMA foreign_keys = 0");
-        _state.Ran(pragma, isInTransaction: null);
-        if (_baton is not null) await ExecuteAsync(pragma, new(call.IsAsync, _database.Settings.TimeoutSeconds)).ConfigureAwait(false);
-    }
+    /// <summary>Between transactions. It cannot fail, so no error leaves a connection without its checks.</summary>
+    public void SetForeignKeys(bool isOn) => _ = InTurnAsync(() =>
+        _state.Ran(_unsent = SqlText.Split(isOn ? "PRAGMA foreign_keys = 1" : "PRAGMA foreign_keys = 0"), isInTransaction: null));
 
     public void Dispose()
     {
         _keepAlive?.Dispose();
-        _ = CloseAsync();
+        _ = InTurnAsync(() => Abandon(pending: null));
     }
 
     // The reference is weak, so that a connection that the application has dropped stops holding the write lock.
@@ -74,21 +92,22 @@ internal sealed class Session : IDisposable
     private async Task KeepAliveAsync()
     {
         // A failure is kept in the state, where the next command meets it.
-        if (NeedsStream) await ((Task)SendAsync([], InBackground())).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_isOpen && NeedsStream) await ((Task)SendAsync([], InBackground())).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _turn.Release();
     }
 
-    private async Task CloseAsync()
+    /// <summary>At once, or after a request in the background and before the next command.</summary>
+    private async Task InTurnAsync(Action change)
     {
         await _turn.WaitAsync().ConfigureAwait(false);
-        Abandon(pending: null);
+        change();
         _turn.Release();
     }
 
     private async Task<List<StatementResult>> RepeatAsync(Statement[] statements, Call call)
     {
         bool wasInTransaction = IsInTransaction;
-        bool mayCreate = _database.Settings.Create && !wasInTransaction;
+        bool mayCreate = database.Settings.Create && !wasInTransaction;
         while (true)
         {
             try
@@ -96,7 +115,7 @@ internal sealed class Session : IDisposable
                 call.Cancellation.ThrowIfCancellationRequested();
                 _state.Admit(statements); // I2, I3
                 var local = _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere)
-                    ? await _database.TryReadLocallyAsync(statements, call).ConfigureAwait(false)
+                    ? await database.TryReadLocallyAsync(statements, call).ConfigureAwait(false)
                     : null;
                 return local ?? await SendAsync(statements, call).ConfigureAwait(false);
             }
@@ -107,28 +126,32 @@ internal sealed class Session : IDisposable
             catch (ClusterSqliteException error) when (error.IsMissingDatabase && mayCreate)
             {
                 mayCreate = false;
-                await _database.CreateAsync(call).ConfigureAwait(false);
+                await database.CreateAsync(call).ConfigureAwait(false);
             }
         }
     }
 
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call)
     {
-        Statement[] settings = _baton is null ? [.. _state.Settings] : []; // I3
+        Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
         bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
         bool closes = onlyReads && _baton is null;
-        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes);
+        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys);
 
         // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.
         var abort = onlyReads || !call.IsAsync ? call.Cancellation : CancellationToken.None;
-        var pending = _database.SendAsync(pipeline, _state.MayCommit(statements), call, abort);
+        var pending = database.SendAsync(pipeline, _state.MayCommit(statements), call, abort);
         PipelineReply reply;
         try
         {
             reply = await pending.WaitAsync(call.Cancellation).ConfigureAwait(false);
         }
-        catch
+        catch (Exception failure)
         {
+            // A resting baton still holds the state from before a request that has changed nothing.
+            var refusal = failure as ClusterSqliteException;
+            if (_isResting && refusal is not { IsStreamExpired: true } && (onlyReads || refusal is { IsTransient: true })) throw;
+
             // A commit may have ended the transaction, so no later error may say that it was rolled back (I1).
             if (_state.MayCommit(statements) || statements is [.., { Kind: StatementKind.Rollback }]) _state.EndTransaction();
             Abandon(pending);
@@ -138,9 +161,10 @@ internal sealed class Session : IDisposable
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);
-        _baton = reply.Baton;
+        (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
-        if (_baton is null) _state.LoseStream();
+        if (_baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
+        if (_baton is null || reply.Results.Count < settings.Length) Abandon(pending: null); // I3
         if (results.Count == statements.Length) return results;
         throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
             ? error
@@ -150,7 +174,8 @@ internal sealed class Session : IDisposable
     private void Abandon(Task<PipelineReply>? pending)
     {
         _state.LoseStream();
-        _ = ReleaseAsync(Interlocked.Exchange(ref _baton, null), pending);
+        _ = ReleaseAsync(_isResting ? null : _baton, pending);
+        (_baton, _isResting) = (null, false);
     }
 
     /// <summary>If this fails, the writer ends the stream at its idle limit.</summary>
@@ -159,7 +184,8 @@ internal sealed class Session : IDisposable
         await (pending ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (pending is { IsCompletedSuccessfully: true }) baton = pending.Result.Baton;
         if (baton is null) return;
-        Task closing = _database.SendAsync(Hrana.Write(baton, [], closes: true), false, InBackground(), CancellationToken.None);
+        var call = InBackground();
+        Task closing = database.SendAsync(Hrana.Write(baton, [], closes: true, call), false, call, CancellationToken.None);
         await closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

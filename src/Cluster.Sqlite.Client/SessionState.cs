@@ -10,19 +10,21 @@ internal sealed class SessionState
     private Counters _counters;
     private Counters _lostCounters;
     private bool _hasLostTemporary;
+    private bool _wasLossReported;
+    private bool _wasClosedAfterLoss;
 
     /// <summary>As the application sees it: a lost transaction lasts until the application ends it.</summary>
     public bool IsInTransaction { get; private set; }
 
     public bool IsTransactionLost { get; private set; }
 
-    public bool HasTemporary { get; private set; }
+    public bool HasTemporary { get; set; }
 
     /// <summary>A new stream starts with these.</summary>
     public IEnumerable<Statement> Settings => _settings.Values;
 
     /// <summary>Any other connection would answer a query alike.</summary>
-    public bool IsPlain => !IsInTransaction && !HasTemporary && _settings.Keys.All(name => name == Statement.ForeignKeys);
+    public bool IsPlain => !IsInTransaction && !HasTemporary && !Settings.Any(setting => setting.ChangesQueries);
 
     /// <summary>Errs towards true.</summary>
     public bool MayCommit(IEnumerable<Statement> statements)
@@ -41,6 +43,7 @@ internal sealed class SessionState
     /// <summary>Refuses statements that would give a wrong result on a new stream.</summary>
     public void Admit(Statement[] statements)
     {
+        if (_wasClosedAfterLoss && statements[0].Kind == StatementKind.Begin) EndTransaction();
         if (IsTransactionLost)
         {
             if (statements[^1].Kind is StatementKind.Commit or StatementKind.Rollback) EndTransaction();
@@ -48,16 +51,12 @@ internal sealed class SessionState
         }
 
         if (_hasLostTemporary)
-            throw new ClusterSqliteException("The connection's temporary objects were lost. Close it and open it again.", SQLITE_IOERR);
+            throw Loss("The connection's temporary objects or data_version were lost by a failover or a timeout. Close it and open it.");
         var lost = _lostCounters;
         foreach (var statement in statements)
         {
             if ((statement.Uses & lost) != Counters.None)
-            {
-                throw new ClusterSqliteException(
-                    "last_insert_rowid() and changes() were lost by a failover or a timeout. Ask in the writing command.", SQLITE_IOERR);
-            }
-
+                throw Loss("last_insert_rowid() and the counts of changes were lost by a failover or a timeout. Use RETURNING.");
             lost &= ~statement.Sets;
         }
     }
@@ -67,7 +66,7 @@ internal sealed class SessionState
     {
         foreach (var statement in statements)
         {
-            _counters |= statement.Sets;
+            if (statement.Sets != Counters.None) _counters |= statement.Sets | Counters.Total;
             _lostCounters &= ~statement.Sets;
             HasTemporary |= statement.CreatesTemporary;
             _wasBegun |= statement.Kind == StatementKind.Begin;
@@ -84,5 +83,20 @@ internal sealed class SessionState
 
     public void LoseStream() => (IsTransactionLost, _hasLostTemporary, _lostCounters) = (IsInTransaction, HasTemporary, _counters);
 
-    public void EndTransaction() => IsInTransaction = IsTransactionLost = _wasBegun = false;
+    public void EndTransaction() => IsInTransaction = IsTransactionLost = _wasBegun = _wasClosedAfterLoss = false;
+
+    /// <summary>Closing is how the application accepts a loss. EF Core closes after each call, so it must have been told first.</summary>
+    public void Close()
+    {
+        _wasClosedAfterLoss = IsTransactionLost;
+        if (!_wasLossReported) return;
+        if (_hasLostTemporary) HasTemporary = _hasLostTemporary = false;
+        (_lostCounters, _wasLossReported) = (_lostCounters & ~Counters.Total, false);
+    }
+
+    private ClusterSqliteException Loss(string message)
+    {
+        _wasLossReported = true;
+        return new(message, SQLITE_IOERR);
+    }
 }

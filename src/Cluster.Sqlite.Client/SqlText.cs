@@ -32,6 +32,8 @@ internal static class SqlText
         return [.. statements];
     }
 
+    public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"")}\"";
+
     private static bool IsInTrigger(List<string> tokens) => tokens is ["CREATE" or "EXPLAIN", ..] and not [.., ";", "END"]
         && tokens.Take(6).FirstOrDefault(word => word is not ("EXPLAIN" or "QUERY" or "PLAN" or "CREATE" or "TEMP" or "TEMPORARY"))
             is "TRIGGER";

@@ -19,6 +19,7 @@ internal enum Counters
     None = 0,
     RowId = 1,
     Changes = 2,
+    Total = 4,
 }
 
 /// <summary>One statement of a command, with what its words reveal.</summary>
@@ -26,11 +27,17 @@ internal sealed class Statement
 {
     public const string ForeignKeys = "FOREIGN_KEYS";
 
-    /// <summary>The pragmas that belong to a connection and change what its statements do.</summary>
+    /// <summary>The pragmas of a connection that change what its queries return.</summary>
+    private static readonly HashSet<string> QuerySettings =
+        ["CASE_SENSITIVE_LIKE", "REVERSE_UNORDERED_SELECTS", "AUTOMATIC_INDEX", "TRUSTED_SCHEMA"];
+
+    /// <summary>All pragmas that belong to a connection.</summary>
     private static readonly HashSet<string> Settings =
     [
-        ForeignKeys, "RECURSIVE_TRIGGERS", "CASE_SENSITIVE_LIKE", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE",
-        "REVERSE_UNORDERED_SELECTS", "SECURE_DELETE", "AUTOMATIC_INDEX", "ANALYSIS_LIMIT",
+        .. QuerySettings, ForeignKeys, "RECURSIVE_TRIGGERS", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE", "SECURE_DELETE",
+        "ANALYSIS_LIMIT", "QUERY_ONLY", "MAX_PAGE_COUNT", "CELL_SIZE_CHECK", "COUNT_CHANGES", "READ_UNCOMMITTED", "BUSY_TIMEOUT",
+        "CACHE_SIZE", "JOURNAL_SIZE_LIMIT", "MMAP_SIZE", "SYNCHRONOUS", "TEMP_STORE", "WAL_AUTOCHECKPOINT", "THREADS", "SOFT_HEAP_LIMIT",
+        "FULLFSYNC", "CHECKPOINT_FULLFSYNC", "JOURNAL_MODE", "LOCKING_MODE",
     ];
 
     /// <param name="tokens">Words are in upper case.</param>
@@ -48,7 +55,7 @@ internal sealed class Statement
 
         Kind = Verb switch
         {
-            "SELECT" or "VALUES" or "WITH" when Sets == Counters.None => StatementKind.Query,
+            "SELECT" or "VALUES" or "WITH" when Sets == Counters.None && !tokens.Contains("PRAGMA_DATA_VERSION") => StatementKind.Query,
             "PRAGMA" when Pragma is { } pragma && Settings.Contains(pragma.Name) => StatementKind.Setting,
             "BEGIN" => StatementKind.Begin,
             "COMMIT" or "END" => StatementKind.Commit,
@@ -89,12 +96,15 @@ internal sealed class Statement
     /// <summary>A query that asks nothing about its own connection.</summary>
     public bool RunsAnywhere { get; }
 
-    private static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
+    public bool ChangesQueries => Pragma is { } pragma && QuerySettings.Contains(pragma.Name);
 
-    private static Counters CounterOf(string function) => function switch
+    public static Counters CounterOf(string function) => function switch
     {
         "LAST_INSERT_ROWID" => Counters.RowId,
-        "CHANGES" or "TOTAL_CHANGES" => Counters.Changes,
+        "CHANGES" => Counters.Changes,
+        "TOTAL_CHANGES" => Counters.Total,
         _ => Counters.None,
     };
+
+    private static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
 }

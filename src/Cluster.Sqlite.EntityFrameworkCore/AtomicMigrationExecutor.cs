@@ -12,10 +12,13 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 /// I1. A migration commits together with its row in the history.
 /// I2. It starts under the write lock, with the history that the migrator expects. It returns in that state too, for the next one and for
 ///     the seeder.
-/// I3. Foreign keys can be turned off only between transactions. A migration that runs without them must not add a broken reference.
+/// I3. Foreign keys are on and off for the same statements as on a file. A writer of 0.3.0 cannot switch them inside a transaction.
+///     There the whole migration runs without them, and must not add a broken reference.
 /// </summary>
 internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurrentDbContext current) : MigrationCommandExecutor(strategy)
 {
+    private const int StatementSeconds = 3600;
+
     private ContextConnection Connection => ContextConnection.Of(current.Context);
 
     public override int ExecuteNonQuery(
@@ -39,8 +42,9 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
 
     private async Task<int> MigrateAsync(IReadOnlyList<MigrationCommand> commands, MigrationExecutionState state, Call call)
     {
-        bool suspendsKeys = commands.Any(TurnsKeysOff)
-            && await Connection.RunAsync("PRAGMA foreign_keys", call).ConfigureAwait(false) is [[1L]];
+        var session = Connection.Client.Session;
+        bool hasKeys = await HasKeysAsync(call).ConfigureAwait(false);
+        bool suspendsKeys = hasKeys && !session.CanSwitchKeys && commands.Any(TurnsKeysOff);
         string[] history;
         int changes;
         try
@@ -48,21 +52,22 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
             if (suspendsKeys)
             {
                 history = await CommitAsync(state, call).ConfigureAwait(false);
-                await Connection.Client.Session.SetForeignKeysAsync(false, call).ConfigureAwait(false);
+                session.SetForeignKeys(false);
                 await BeginAsync(state, history, call).ConfigureAwait(false);
             }
 
             var broken = suspendsKeys ? await BrokenReferencesAsync(call).ConfigureAwait(false) : null;
             changes = await RunAsync(commands.Where(command => !IsVacuum(command)), call).ConfigureAwait(false);
             if (broken is not null) await CheckReferencesAsync(broken, state, call).ConfigureAwait(false); // I3
+            bool leavesKeys = suspendsKeys || await HasKeysAsync(call).ConfigureAwait(false);
             history = await CommitAsync(state, call).ConfigureAwait(false); // I1
-            state.AnyOperationPerformed = true;
+            (state.AnyOperationPerformed, hasKeys) = (true, leavesKeys);
         }
         finally
         {
             state.Transaction?.Dispose();
             state.Transaction = null;
-            if (suspendsKeys) await Connection.Client.Session.SetForeignKeysAsync(true, call).ConfigureAwait(false);
+            session.SetForeignKeys(hasKeys);
         }
 
         await RunAsync(commands.Where(IsVacuum), call).ConfigureAwait(false);
@@ -72,16 +77,29 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
 
     private async Task<int> RunAsync(IEnumerable<MigrationCommand> commands, Call call)
     {
-        int changes = 0;
-        foreach (var command in commands)
+        var (client, timeout, changes) = (Connection.Client, Connection.Client.DefaultTimeout, 0);
+        try
         {
-            changes = call.IsAsync
-                ? await command.ExecuteNonQueryAsync(Connection, null, call.Cancellation).ConfigureAwait(false)
-                : command.ExecuteNonQuery(Connection);
-        }
+            // On a file the timeout only limits the wait for the lock. So a slow statement is left to the node's limit.
+            if (timeout > 0) client.DefaultTimeout = Math.Max(timeout, StatementSeconds);
+            foreach (var command in commands)
+            {
+                client.Session.SwitchesKeys = command.TransactionSuppressed; // I3
+                changes = call.IsAsync
+                    ? await command.ExecuteNonQueryAsync(Connection, null, call.Cancellation).ConfigureAwait(false)
+                    : command.ExecuteNonQuery(Connection);
+            }
 
-        return changes;
+            return changes;
+        }
+        finally
+        {
+            (client.DefaultTimeout, client.Session.SwitchesKeys) = (timeout, false);
+        }
     }
+
+    private async Task<bool> HasKeysAsync(Call call) =>
+        await Connection.RunAsync("PRAGMA foreign_keys", call).ConfigureAwait(false) is [[1L]];
 
     /// <summary>Returns the history that it leaves.</summary>
     private async Task<string[]> CommitAsync(MigrationExecutionState state, Call call)
@@ -120,7 +138,7 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
             if (count <= before.GetValueOrDefault(table)) continue;
             throw new ClusterSqliteException(
                 $"The migration {state.CurrentMigrationId} was rolled back: it leaves rows in {table} that refer to missing rows. " +
-                "Deletes do not cascade in a migration that rebuilds a table. Change or delete those rows in it too.",
+                "On nodes of 0.3.0, deletes do not cascade in a migration that rebuilds a table. Upgrade them, or delete those rows too.",
                 SQLITE_CONSTRAINT_FOREIGNKEY);
         }
     }

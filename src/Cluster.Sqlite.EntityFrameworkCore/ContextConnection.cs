@@ -27,7 +27,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         Open();
         try
         {
-            return (await Client.Session.ExecuteAsync(SqlText.Split(sql), call).ConfigureAwait(false))[0].Rows;
+            return [.. (await Client.Session.ExecuteAsync(SqlText.Split(sql), call).ConfigureAwait(false))[0].Rows];
         }
         finally
         {

@@ -14,9 +14,9 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
 
     public override Task CreateAsync(CancellationToken cancellationToken = default) => Remote.CreateAsync(Async(cancellationToken));
 
-    public override void Delete() => Remote.DeleteAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
+    public override void Delete() => DeleteAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
 
-    public override Task DeleteAsync(CancellationToken cancellationToken = default) => Remote.DeleteAsync(Async(cancellationToken));
+    public override Task DeleteAsync(CancellationToken cancellationToken = default) => DeleteAsync(Async(cancellationToken));
 
     public override bool HasTables() => Run(HasTablesAsync);
 
@@ -32,6 +32,12 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     private Call Async(CancellationToken cancellation) => Connection.StartCall(isAsync: true, cancellation);
 
     private Task<bool> ExistsAsync(Call call) => Connection.Client.IsInTransaction ? Task.FromResult(true) : Remote.ExistsAsync(call);
+
+    private Task DeleteAsync(Call call)
+    {
+        if (Connection.Client.State == System.Data.ConnectionState.Closed) Connection.Client.EndSession();
+        return Remote.DeleteAsync(call);
+    }
 
     private async Task<bool> HasTablesAsync(Call call)
     {

@@ -8,7 +8,7 @@ internal class FailoverStrategy(ExecutionStrategyDependencies dependencies)
 {
     private Call? _call;
 
-    /// <summary>True would make EF Core refuse the application's own transactions, and buffer results that are in memory already.</summary>
+    /// <summary>True would make EF Core refuse the application's own transactions, and buffer results that have arrived already.</summary>
     public override bool RetriesOnFailure => false;
 
     protected DbContext Context => Dependencies.CurrentContext.Context;

@@ -56,16 +56,23 @@ public sealed class BrokenConnectionTests : IDisposable
         _db.Execute($"PRAGMA foreign_keys = 0; BEGIN; PRAGMA foreign_keys = 1; {Insert}; COMMIT");
         _relay.DropReply("count");
         Assert.Equal((1, 0), (Rows, _db.ExecuteScalar<int>("PRAGMA foreign_keys")));
+        Assert.Equal(1, _db.ExecuteScalar<int>("SELECT last_insert_rowid()"));
+
+        _relay.DropRequest(Insert);
+        Assert.Throws<ClusterSqliteException>(() => _db.Execute(Insert));
+        Assert.Equal(0, _db.ExecuteScalar<int>("PRAGMA foreign_keys"));
         Assert.Contains("were lost", Assert.Throws<ClusterSqliteException>(() => _db.Execute("SELECT last_insert_rowid()")).Message);
         Assert.Equal(2, _db.ExecuteScalar<int>($"{Insert}; SELECT last_insert_rowid()"));
 
         _db.Execute("CREATE TEMP TABLE t(v)");
         _relay.DropReply("count");
         Assert.Contains("temporary", Assert.Throws<ClusterSqliteException>(() => Rows).Message);
+        _db.Close();
+        Assert.Equal(2, Rows);
     }
 
     [Fact]
-    public async Task A_cancelled_or_closed_transaction_leaves_no_rows_and_no_lock()
+    public async Task A_cancelled_or_disposed_transaction_leaves_no_rows_and_no_lock()
     {
         using var holder = TestNode.Open(_direct);
         holder.Execute($"BEGIN IMMEDIATE; {Insert}");
@@ -73,7 +80,7 @@ public sealed class BrokenConnectionTests : IDisposable
         var waiting = _db.ExecuteAsync(new($"BEGIN IMMEDIATE; {Insert}", cancellationToken: cancellation.Token));
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        holder.Close();
+        holder.Dispose();
         await _db.ExecuteAsync(Insert);
         Assert.Equal(1, Rows);
     }

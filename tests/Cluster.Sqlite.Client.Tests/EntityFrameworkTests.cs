@@ -1,6 +1,10 @@
+using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Design;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Scaffolding;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Cluster.Sqlite.Client.Tests;
 
@@ -35,10 +39,11 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void Bad_arguments_of_functions_are_errors_and_patterns_do_not_backtrack()
+    public void Bad_arguments_of_functions_are_errors_and_patterns_backtrack_only_if_they_must()
     {
         using var db = TestNode.Open(_database);
         Assert.False(db.ExecuteScalar<bool>("SELECT @text REGEXP '^(a+)+$'", new { text = new string('a', 100) + "!" }));
+        Assert.True(db.ExecuteScalar<bool>(@"SELECT 'a@b.org' REGEXP '^(?=.{6,})\w{1,64}@(\w{1,63}\.){1,125}\w{2,63}$'"));
         Assert.True(db.ExecuteScalar<bool>("SELECT '9' < '!' COLLATE EF_DECIMAL"));
         foreach (string call in (string[])["regexp('(', '')", "regexp(hex(zeroblob(501)), '')", "ef_sum('x')", "ef_multiply(1e20, 1e20)"])
             Assert.Contains(call.Split('(')[0] + ": ", Assert.Throws<ClusterSqliteException>(() => db.Execute($"SELECT {call}")).Message);
@@ -152,14 +157,12 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void A_rebuild_that_would_leave_orphans_is_rolled_back()
+    public void A_rebuild_lets_the_deletes_before_it_cascade()
     {
         using var db = Library.At(_database);
         db.Database.OpenConnection();
         db.Database.Migrate(Library.First);
-        db.Database.ExecuteSqlRaw("UPDATE Authors SET Name = NULL");
-        Assert.Contains("rows in Books", Assert.Throws<ClusterSqliteException>(() => db.Database.Migrate()).Message);
-        db.Database.ExecuteSqlRaw("UPDATE Authors SET Name = 'Ada'");
+        db.Database.ExecuteSqlRaw("INSERT INTO Authors VALUES(2, NULL); INSERT INTO Books VALUES(2, 2, NULL)");
         db.Database.Migrate();
         db.AssertMigratedOnce();
     }
@@ -181,6 +184,20 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
         await next.Database.MigrateAsync().WaitAsync(TestNode.Patience);
         next.AssertMigratedOnce();
         Assert.Equal(1, idle.ExecuteScalar<int>("COMMIT; SELECT * FROM t"));
+    }
+
+    [Fact]
+    public void Scaffolding_finds_collations_and_generated_keys()
+    {
+        using var db = TestNode.Open(_database);
+        db.Execute("CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT COLLATE NOCASE)");
+        var (package, services) = (typeof(ClusterSqliteOptionsExtensions).Assembly, new ServiceCollection());
+        string type = package.GetCustomAttribute<DesignTimeProviderServicesAttribute>()!.TypeName;
+        ((IDesignTimeServices)package.CreateInstance(type)!).ConfigureDesignTimeServices(services);
+        using var provider = services.BuildServiceProvider();
+        var table = Assert.Single(provider.GetRequiredService<IDatabaseModelFactory>().Create(_database, new()).Tables);
+        Assert.Equal(["OnAdd", "NOCASE"], table.Columns.Select(column => $"{column.ValueGenerated}{column.Collation}"));
+        Assert.Equal("UseClusterSqlite", provider.GetRequiredService<IProviderConfigurationCodeGenerator>().GenerateUseProvider("").Method);
     }
 
     public void Dispose() => _relay.Dispose();

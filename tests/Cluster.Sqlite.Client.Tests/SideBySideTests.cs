@@ -8,7 +8,7 @@ namespace Cluster.Sqlite.Client.Tests;
 [Collection(nameof(TestNode))]
 public sealed class SideBySideTests(TestNode node) : IDisposable
 {
-    private static readonly object?[] Values =
+    internal static readonly object?[] Values =
     [
         null, DBNull.Value, true, (byte)200, (short)-3, 7, long.MinValue, ulong.MaxValue, DayOfWeek.Friday, 0.1f, 0.1 + 0.2, -0.0, 2.0,
         double.Epsilon, double.MaxValue, double.NegativeInfinity, double.NaN, 1.50m, decimal.MinValue, 'x', "", "12abc", "a\0b", "\ud800",
@@ -110,6 +110,32 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void An_empty_DataTable_and_the_schema_collections_are_the_same()
+    {
+        Alike(db => db.GetSchema().Rows.Count + " " + db.GetSchema("ReservedWords").Rows.Count);
+        Alike(db =>
+        {
+            db.Execute("CREATE TABLE t(a NUMERIC, b BOOLEAN, c, d DATE, e INT); INSERT INTO t VALUES(1.5, 1, 'x', NULL, 2)");
+            using var table = new DataTable();
+            table.Load(db.ExecuteReader("SELECT *, a AS f, 1 FROM t WHERE 0"));
+            return string.Join(' ', table.Columns.Cast<DataColumn>().Select(column => column.DataType.Name));
+        });
+    }
+
+    [Fact]
+    public void Text_that_is_not_UTF8_keeps_its_bytes() => Alike(db =>
+    {
+        using var reader = (DbDataReader)db.ExecuteReader("SELECT x'8950' || x'ffd8' AS v");
+        reader.Read();
+        return string.Join('|', Getters.Select(get => Outcome(() => get(reader))));
+    });
+
+    [Fact]
+    public void Tuning_pragmas_answer_alike() => Assert.All(
+        "busy_timeout=5000 cache_size=-64000 temp_store=MEMORY synchronous=NORMAL wal_autocheckpoint=10 threads=2 page_size=4096".Split(),
+        setting => Alike(db => Describe(db, $"PRAGMA {setting}; PRAGMA {setting.Split('=')[0]}")));
+
+    [Fact]
     public void A_large_value_and_the_version_are_the_same()
     {
         Alike(db => db.ExecuteScalar("SELECT @v", new { v = new byte[2 << 20] }));
@@ -150,7 +176,7 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
         return $"{string.Join('|', seen)} {reader.RecordsAffected}";
     }
 
-    private static string Outcome(Func<object?> work)
+    internal static string Outcome(Func<object?> work)
     {
         object? value = null;
         return Record.Exception(() => value = work()) switch

@@ -24,6 +24,9 @@ public sealed class StatementTests(TestNode node)
         var chain = Enumerable.Range(0, 400).Select(i => $"c{i} AS (SELECT (SELECT a FROM c{i + 1}){sum} AS a)");
         Assert.Contains("no such table: c400", Error($"WITH {string.Join(',', chain)} SELECT a FROM c0"));
         Assert.Contains("Recursion limit", Error($"CREATE VIEW v AS SELECT {new string('(', 1000)}1{new string(')', 1000)}"));
+        var far = Enumerable.Range(0, 3000).Select(i => $"c{i} AS (SELECT (SELECT a FROM c{i + 1}){sum} AS a)");
+        Assert.Contains("over 100 CTEs", Error($"WITH {string.Join(',', far)} SELECT a FROM c0"));
+        Assert.Contains("all views", Error($"CREATE VIEW v AS SELECT '{new string('x', 5 << 20)}'"));
         Assert.Equal(1, db.ExecuteScalar<int>("SELECT 1"));
 
         string Error(string sql) => Assert.Throws<ClusterSqliteException>(() => db.Execute(sql)).Message;

@@ -69,9 +69,7 @@ internal sealed class NodeApi(
             new(Put, "/api/sqlite/{database}", Sqlite(request => request.CreateAsync()), Right.WriteDatabase) { IsAudited = true },
             new(Get, "/api/sqlite/{database}/v2", context => context.ReplyAsync(Status200OK, "Hrana 2\n"), Right.ReadDatabase),
             new(Get, "/api/sqlite/{database}/v3", context => context.ReplyAsync(Status200OK, "Hrana 3\n"), Right.ReadDatabase),
-            Sql("/api/sqlite/{database}/v2/pipeline", isCursor: false),
-            Sql("/api/sqlite/{database}/v3/pipeline", isCursor: false),
-            Sql("/api/sqlite/{database}/v3/cursor", isCursor: true),
+            Sql("v1/execute"), Sql("v1/batch"), Sql(SqlCall.Pipeline2), Sql(SqlCall.Pipeline), Sql(SqlCall.Cursor),
             new(Post, "/api/sqlite/{database}/sync", Sqlite(request => request.SyncAsync()), Right.WriteDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}", Sqlite(request => request.ListFilesAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}/{txid}/{part}", Sqlite(request => request.SendPartAsync()),
@@ -141,8 +139,9 @@ internal sealed class NodeApi(
         context => new SqliteEndpoint(resp, peers, sqlite!, context).HandleAsync(handle);
 
     /// <summary>The writer checks the right to write for each statement.</summary>
-    private HttpRoute Sql(string pattern, bool isCursor) =>
-        new(Post, pattern, context => new SqlEndpoint(resp, peers, sqlite!, context, isCursor).HandleAsync(), Right.ReadDatabase)
+    private HttpRoute Sql(string route) =>
+        new(Post, "/api/sqlite/{database}/" + route, context => new SqlEndpoint(resp, peers, sqlite!, context, route).HandleAsync(),
+            Right.ReadDatabase)
         {
             Postpone = (context, cause) => SqlEndpoint.RefuseAsync(context, new(SqlCallException.NotCommitted, cause)),
         };

@@ -82,6 +82,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public string ReplicaPath => _database.Folder.Replica;
 
+    public string WorkFolder => _database.Folder.Work;
+
     public string ReplicaToken => _database.Folder.ReplicaToken;
 
     public long ReplicaPosition => _replica.Position;

@@ -48,7 +48,8 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
 
     public Task RefuseAsync() =>
         context.Response.Headers.Allow is [var allowed] ? FailAsync(Status405MethodNotAllowed, $"expected {allowed}")
-        : context.RouteValue("unknown") is "v2/pipeline" or "v3/pipeline" ? SqlEndpoint.AdviseSlashAsync(context)
+        : context.RouteValue("unknown") is "v1/execute" or "v1/batch" or "v2/pipeline" or "v3/pipeline"
+            ? SqlEndpoint.AdviseSlashAsync(context)
         : FailAsync(Status404NotFound, "not found");
 
     public async Task ListAsync()

@@ -21,9 +21,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
 {
     private const int FilePointerControl = 7;
 
-    /// <summary>SQLitePCLRaw does not wrap sqlite3_file_control.</summary>
-    private static readonly Lazy<nint> FileControl = new(() => NativeLibrary.GetExport(
-        NativeLibrary.Load(raw.GetNativeLibraryName(), typeof(raw).Assembly, null), "sqlite3_file_control"));
+    private static readonly Lazy<nint> FileControl = new(() => Export("sqlite3_file_control"));
 
     private readonly sqlite3 _handle;
     private readonly string _path;
@@ -59,10 +57,14 @@ internal sealed unsafe class SqliteConnection : IDisposable
         }
     }
 
-    public static SqliteConnection Open(string path, TimeSpan busyTimeout, bool create = false)
+    /// <summary>A function that SQLitePCLRaw does not wrap.</summary>
+    public static nint Export(string name) =>
+        NativeLibrary.GetExport(NativeLibrary.Load(raw.GetNativeLibraryName(), typeof(raw).Assembly, null), name);
+
+    public static SqliteConnection Open(string path, TimeSpan busyTimeout, bool create = false, bool hasMutex = true)
     {
         int flags = raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_PRIVATECACHE | (create ? raw.SQLITE_OPEN_CREATE : 0);
-        int code = raw.sqlite3_open_v2(path, out var handle, flags, null);
+        int code = raw.sqlite3_open_v2(path, out var handle, flags | (hasMutex ? 0 : raw.SQLITE_OPEN_NOMUTEX), null);
         var connection = new SqliteConnection(handle, path);
         if (code != raw.SQLITE_OK)
         {
@@ -74,9 +76,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
     }
 
     /// <summary>Switches the database to WAL mode. Closing the connection leaves the WAL as it is.</summary>
-    public static SqliteConnection OpenWal(string path, TimeSpan busyTimeout)
+    public static SqliteConnection OpenWal(string path, TimeSpan busyTimeout, bool hasMutex = true)
     {
-        var connection = Open(path, busyTimeout);
+        var connection = Open(path, busyTimeout, hasMutex: hasMutex);
         try
         {
             raw.sqlite3_db_config(connection._handle, raw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, out _);

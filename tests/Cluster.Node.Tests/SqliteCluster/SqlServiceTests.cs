@@ -146,8 +146,50 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(
             "RESPONSE_TOO_LARGE SQLITE_TOOBIG RESPONSE_TOO_LARGE RESPONSE_TOO_LARGE STREAM_CLOSED",
             await RunAsync(Endless + "SELECT i FROM n", "SELECT randomblob(1e9)", write, "BEGIN", write, "COMMIT"));
-        Assert.Equal("0", (await CallAsync(Body(null, Count))).Summary());
+        Assert.Equal("0", (await CallAsync(Body(null, "BEGIN", Count))).Summary());
         Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(RunAsync(Count)));
+    }
+
+    [Fact]
+    public async Task An_idle_stream_has_no_place_and_keeps_its_state_on_the_next_writer()
+    {
+        await StartAsync(Patient with { Streams = 1 });
+        string? temporary = (await CallAsync(Body(null, "CREATE TEMP TABLE s(v)"))).Baton();
+        string? baton = (await CallAsync(Body(null, "PRAGMA foreign_keys = 0", "PRAGMA cache_size = 7", Insert))).Baton();
+        Assert.Equal(0, _writer.Sql.Streams);
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(temporary, Count))));
+        await using var next = new TestDatabase(Log);
+        _writer = await next.TakeOverAsync();
+        string[] questions = ["PRAGMA foreign_keys", "PRAGMA cache_size", "SELECT last_insert_rowid(), changes(), total_changes()"];
+        Assert.Equal("0 7 1 1 1", (await CallAsync(Body(baton, questions))).Summary());
+        string golden = File.ReadAllText(Repository.Path("tests", "fixtures", "sql-v1", "baton"));
+        Assert.Equal("0 7 3 2 5", (await CallAsync(Body(golden, questions))).Summary());
+        string other = new StreamState { Settings = { ["writable_schema"] = 1 } }.ToBaton();
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(other, Count))));
+    }
+
+    [Fact]
+    public async Task A_function_that_could_outlast_the_limit_is_refused()
+    {
+        const string text = "printf('%.9000000c', 'a')", part = "printf('%.900000cb', 'a')", pattern = "printf('%%%.40000cb', 'a')";
+        await StartAsync(Patient);
+        string[] calls = [$"instr({text}, {part})", $"replace({text}, {part}, '')", $"ltrim({text}, {part})", $"{text} LIKE {pattern}"];
+        foreach (string call in calls) Assert.Equal("SQLITE_TOOBIG", await RunAsync($"SELECT {call}"));
+        Assert.Equal("1", await RunAsync($"SELECT 'x' || {pattern} LIKE {pattern}"));
+    }
+
+    [Theory]
+    [Trait("Tier", "2")]
+    [InlineData(true, "STATEMENT_TIMEOUT")]
+    [InlineData(false, "SQLITE_NOMEM")]
+    public async Task A_compilation_or_a_row_without_a_loop_ends_at_its_limit(bool limitsTime, string code)
+    {
+        await StartAsync(limitsTime ? Patient with { Statement = Short } : Patient with { MemoryBytes = 64 << 20 });
+        var doubling = Enumerable.Range(1, 23).Select(i => $"c{i} AS (SELECT 1 FROM c{i - 1} a, c{i - 1} b)");
+        Assert.Equal(code, await RunAsync($"WITH c0 AS (SELECT 1), {string.Join(',', doubling)} SELECT * FROM c23"));
+        string large = string.Join(',', Enumerable.Repeat("randomblob(5e6)", 500));
+        Assert.Equal(code, await RunAsync($"INSERT INTO t SELECT length(max({large}))"));
+        Assert.Equal("0", Run(_writer.Path, Count));
     }
 
     [Fact]
@@ -221,7 +263,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     private async Task<JsonElement> CallAsync(string body, Guid? id = null, CancellationToken aborted = default)
     {
         using var memory = new MemoryLease(MemoryBudget.OfProcess);
-        var call = new SqlCall(id ?? Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body), IsCursor: false);
+        var call = new SqlCall(id ?? Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body));
         return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, aborted)).Json.Span);
     }
 }

@@ -47,6 +47,8 @@ call("listSlots", view="history")
 call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
 call("runSql", {"requests": [{"type": "close"}]})
+call("runSql1", {"stmt": {"sql": "SELECT 1"}})
+call("runSqlBatch1", {"batch": {"steps": []}})
 call("runSql2", {"requests": [{"type": "close"}]})
 call("runSqlCursor", {"batch": {"steps": []}})
 call("deleteDatabase", status=409)

@@ -96,6 +96,8 @@ internal static class ApiOperations
         },
         "GET /api/sqlite/{database}/v2" => new("probeHrana2", "Shows that the node speaks Hrana 2", PlainText),
         "GET /api/sqlite/{database}/v3" => new("probeHrana3", "Shows that the node speaks Hrana 3", PlainText),
+        "POST /api/sqlite/{database}/v1/execute" => new("runSql1", "Run a statement of Hrana 1", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v1/batch" => new("runSqlBatch1", "Run a batch of Hrana 1", Json) { Request = Json },
         "POST /api/sqlite/{database}/v2/pipeline" => new("runSql2", "Run a pipeline of Hrana 2", Json) { Request = Json },
         "POST /api/sqlite/{database}/v3/pipeline" => new("runSql", "Run a pipeline of Hrana 3", Json) { Request = Json },
         "POST /api/sqlite/{database}/v3/cursor" => new("runSqlCursor", "Run a batch of Hrana 3", Lines) { Request = Json },

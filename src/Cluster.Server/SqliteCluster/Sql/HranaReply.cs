@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Cluster.Sqlite.Client;
 
 namespace Cluster.Node.SqliteCluster;
 
-internal sealed record SqlColumn(string Name, string? DeclaredType);
+internal sealed record SqlColumn(string Name, string? DeclaredType, string? Table, string? Origin);
 
-/// <param name="Rows">Each is a JSON array.</param>
-internal sealed record StatementResult(SqlColumn[] Columns, List<byte[]> Rows, long AffectedRows, long? LastRowid, bool IsReadOnly);
+internal sealed record StatementResult(SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly);
 
 internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly);
 
@@ -15,21 +15,33 @@ internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Co
 /// Writes the outcomes of requests as Hrana's JSON. An outcome is a result, a description, a <see cref="StatementException"/>, the
 /// outcomes of a batch, the state of autocommit, or null.
 /// </summary>
-internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes)
+internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes, ResultBudget results)
 {
-    public static ReadOnlyMemory<byte> Write(string databaseId, string? baton, HranaRequest[] requests, object?[] outcomes, bool isCursor)
+    private readonly List<(int At, RowRange Range)> _gaps = [];
+
+    public static SqlReply Write(
+        string databaseId, string? baton, bool isResting, HranaRequest[] requests, object?[] outcomes, bool isCursor, ResultBudget results)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
-        var reply = new HranaReply(json, bytes);
+        var reply = new HranaReply(json, bytes, results);
         json.WriteStartObject();
         json.WriteString("database_id", databaseId);
         json.WriteString("baton", baton);
         json.WriteNull("base_url");
+        if (results.IsPacked) json.WriteBoolean("is_resting", isResting);
         if (isCursor) reply.Entries((object?[])outcomes[0]!);
         else reply.List("results", requests.Zip(outcomes), pair => reply.Response(pair.First.Type, pair.Second));
         reply.EndLine();
-        return bytes.WrittenMemory;
+        if (results.IsPacked) reply.Rows(new(0, results.Rows.Length));
+        return new(bytes.WrittenMemory, Txid: null) { Rows = results.Rows, Gaps = reply._gaps };
+    }
+
+    private void Rows(RowRange range)
+    {
+        json.Flush();
+        if (results.Rows.Length > RowBuffer.PieceBytes) _gaps.Add((bytes.WrittenCount, range));
+        else bytes.Write(results.Rows.Read(range.Start, range.End - range.Start));
     }
 
     private void Response(string type, object? outcome)
@@ -64,22 +76,18 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
             }
 
             List("cols", result.Columns, Value);
-            foreach (byte[] row in result.Rows)
-            {
-                NextLine("row");
-                Field("row", row);
-            }
-
-            NextLine("step_end");
+            EndLine();
+            Rows(result.Rows);
+            Begin("step_end");
             Counts(result);
         }
     }
 
     private void Value(object? value)
     {
-        if (value is null or byte[])
+        if (value is null)
         {
-            json.WriteRawValue(value is byte[] row ? row : "null"u8, skipInputValidation: true);
+            json.WriteNullValue();
             return;
         }
 
@@ -89,10 +97,14 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
             case SqlColumn column:
                 json.WriteString("name", column.Name);
                 json.WriteString("decltype", column.DeclaredType);
+                if (!results.IsPacked || column.Table is null) break;
+                json.WriteString("table", column.Table);
+                json.WriteString("origin", column.Origin);
                 break;
             case StatementResult result:
                 List("cols", result.Columns, Value);
-                List("rows", result.Rows, Value);
+                if (results.IsPacked) List("packed_rows", [result.Rows.Start, result.Rows.End], json.WriteNumberValue);
+                else List("rows", [result.Rows], Rows);
                 Counts(result);
                 break;
             case StatementException error:

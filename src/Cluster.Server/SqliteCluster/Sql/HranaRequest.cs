@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Node.SqliteCluster;
 
 /// <summary>The body of a pipeline. A cursor is a pipeline of one batch. All of it is checked before any of it runs.</summary>
-internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = null)
+internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = null, HranaSession? Session = null)
 {
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -40,7 +40,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
     {
         bool isValid = request?.Type switch
         {
-            "close" or "get_autocommit" => true,
+            "close" or "get_autocommit" or "import" => true,
+            "upload" => request.Part is not null,
             "execute" => IsValid(request.Stmt),
             "batch" => request.Batch?.Steps.Index().All(step => IsValid(step.Item?.Stmt)
                 && (step.Item!.Condition is null || IsValid(step.Item.Condition, step.Index))) == true,
@@ -78,6 +79,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
                     "integer" => long.Parse(Field("value"), CultureInfo.InvariantCulture),
                     "float" => double.Parse(Field("value"), NumberStyles.Float, CultureInfo.InvariantCulture),
                     "text" => Field("value"),
+                    "blob" when document.RootElement.TryGetProperty("base64", out var padded)
+                        && padded.TryGetBytesFromBase64(out byte[]? bytes) => bytes,
                     "blob" when Field("base64") is var text => Convert.FromBase64String(text.PadRight((text.Length + 3) & ~3, '=')),
                     var type => throw new FormatException($"'{type}' is no type of value"),
                 });
@@ -98,8 +101,12 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
     }
 }
 
+/// <summary>What the .NET provider adds to a pipeline (docs/formats/sql-session.md).</summary>
+internal sealed record HranaSession(byte[]? Zone = null, uint? WaitMs = null, uint? RunMs = null, bool SwitchesKeys = false);
+
 internal sealed record HranaRequest(
-    string Type, HranaStatement? Stmt = null, HranaBatch? Batch = null, string? Sql = null, int? SqlId = null);
+    string Type, HranaStatement? Stmt = null, HranaBatch? Batch = null, string? Sql = null, int? SqlId = null, byte[]? Part = null,
+    bool Replaces = false);
 
 internal sealed record HranaStatement(
     string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null);

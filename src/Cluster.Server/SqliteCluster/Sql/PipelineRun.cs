@@ -4,11 +4,17 @@ namespace Cluster.Node.SqliteCluster;
 
 /// <summary>Runs the requests of one call on its stream. <see cref="HranaReply"/> lists the outcomes.</summary>
 internal sealed class PipelineRun(
-    Guid id, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget, CancellationToken cancellation)
+    Guid id, HranaSession session, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget,
+    CancellationToken cancellation)
 {
     private static readonly TimeSpan LockPoll = TimeSpan.FromMilliseconds(2);
     private static readonly HranaStatement WithoutRows = new(WantRows: false);
 
+    /// <summary>Outlasts a checkpoint, also for a client that has no time left.</summary>
+    private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(100);
+
+    private readonly long _clientWaitsUntil = Environment.TickCount64 + (session.WaitMs ?? uint.MaxValue);
+    private readonly long _clientDeadline = Environment.TickCount64 + (session.RunMs ?? uint.MaxValue);
     private long _deadline;
 
     /// <summary>A commit has begun. Until then the call can be repeated.</summary>
@@ -17,12 +23,34 @@ internal sealed class PipelineRun(
     /// <summary>It has outcomes from outside a write transaction that is still open.</summary>
     public bool NeedsSync { get; private set; }
 
+    public HranaSession Session => session;
+
+    private TimeSpan Wait => TimeSpan.FromMilliseconds(
+        Math.Min(limits.Wait.TotalMilliseconds, Math.Max(_clientWaitsUntil - Environment.TickCount64, WaitMin.TotalMilliseconds)));
+
     public async Task<object?[]> RunAsync(HranaRequest[] requests)
     {
         var outcomes = new object?[requests.Length];
         for (int i = 0; i < requests.Length; i++) outcomes[i] = await OutcomeAsync(requests[i]).ConfigureAwait(false);
         return outcomes;
     }
+
+    /// <summary>Null while the statement may run. Any thread.</summary>
+    public StatementException? Timeout() =>
+        SqlLimits.IsPast(_clientDeadline) ? TimeIsOver("the command's timeout")
+        : cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline)
+            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
+            : null;
+
+    /// <summary>Is asked before any commit reaches the file.</summary>
+    public bool MayCommit()
+    {
+        if (stream.IsReadOnlyTransaction) return false;
+        if (!MayHaveCommitted) writer.Sql.BeginCommits(id);
+        return MayHaveCommitted = true;
+    }
+
+    private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
 
     private async ValueTask<object?> OutcomeAsync(HranaRequest request)
     {
@@ -49,6 +77,13 @@ internal sealed class PipelineRun(
                     return null;
                 case "close_sql":
                     stream.Forget(request.SqlId!.Value);
+                    return null;
+                case "upload":
+                    CheckRight();
+                    stream.Upload.Append(request.Part!);
+                    return null;
+                case "import":
+                    await ImportAsync(request.Replaces).ConfigureAwait(false);
                     return null;
                 default:
                     NeedsSync |= stream.HasTurn;
@@ -94,21 +129,11 @@ internal sealed class PipelineRun(
             statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
             writes = statement.Writes;
             if (writes && !hadTurn) await TakeTurnAsync().ConfigureAwait(false);
-            for (long end = SqlLimits.After(limits.Wait); !SqlLimits.IsPast(end);)
-            {
-                await SqlThreads.Enter();
-                StartClock();
-                if (stream.Connection.TryRun(statement, request.WantRows != false, budget, MustStop, MayCommit) is { } result)
-                {
-                    stream.IsReadOnlyTransaction |= beginsReadOnly;
-                    return result;
-                }
-
-                // A checkpoint, the end of the lease, or an application that has opened the file.
-                await Task.Delay(LockPoll, cancellation).ConfigureAwait(false);
-            }
-
-            throw Busy();
+            StatementResult? result = null;
+            bool TryRun() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
+            await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
+            stream.IsReadOnlyTransaction |= beginsReadOnly;
+            return result!;
         }
         catch (StatementException e)
         {
@@ -127,22 +152,56 @@ internal sealed class PipelineRun(
         }
     }
 
+    private async ValueTask UntilUnlockedAsync(Func<bool> attempt)
+    {
+        for (long end = SqlLimits.After(Wait); ;)
+        {
+            await SqlThreads.Enter();
+            StartClock();
+            if (attempt()) return;
+            if (SqlLimits.IsPast(end)) throw Busy();
+
+            // A checkpoint, the end of the lease, or an application that has opened the file.
+            await Task.Delay(LockPoll, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends the stream.</summary>
+    private async ValueTask ImportAsync(bool replaces)
+    {
+        using var ending = stream;
+        NeedsSync = true;
+        CheckRight();
+        using var source = stream.Upload.Open(limits);
+        StartClock();
+        _deadline = SqlLimits.After(limits.Transaction);
+        source.CheckContent(this);
+        if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
+        await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
+        writer.Sql.RetireConnections();
+    }
+
     private SqlStatement Prepare(SqlText text, bool isOnly)
     {
         if (SqlLimits.IsPast(stream.TransactionDeadline)) stream.Dispose();
         if (text.IsEmpty) throw new StatementException(SQLITE_ERROR, "the SQL has no statement", "SQL_NO_STATEMENT");
         StartClock();
-        var statement = stream.Connection.Prepare(text, MustStop);
+        var statement = stream.Connection.Prepare(text, this);
         if (!isOnly || text.IsEmpty) return statement;
         statement.Dispose();
         throw new StatementException(SQLITE_ERROR, "the SQL has several statements; send a batch or a sequence", "SQL_MANY_STATEMENTS");
     }
 
-    private async ValueTask TakeTurnAsync()
+    private void CheckRight()
     {
         if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
         if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
-        bool hasTurn = await stream.TryTakeTurnAsync(limits.Wait, cancellation).ConfigureAwait(false);
+    }
+
+    private async ValueTask TakeTurnAsync()
+    {
+        CheckRight();
+        bool hasTurn = await stream.TryTakeTurnAsync(Wait, cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
         if (!hasTurn) throw Busy();
 
@@ -157,15 +216,6 @@ internal sealed class PipelineRun(
         _deadline = Math.Min(SqlLimits.After(limits.Statement), stream.TransactionDeadline);
     }
 
-    private bool MustStop() => cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline);
-
-    private bool MayCommit()
-    {
-        if (stream.IsReadOnlyTransaction) return false;
-        if (!MayHaveCommitted) writer.Sql.BeginCommits(id);
-        return MayHaveCommitted = true;
-    }
-
-    private static StatementException Busy() =>
-        new(SQLITE_BUSY, "database is locked: other transactions have outlasted cluster.sqlite.limits.wait");
+    private StatementException Busy() => new(SQLITE_BUSY, "database is locked"
+        + (session.WaitMs <= limits.Wait.TotalMilliseconds ? "" : ": other transactions have outlasted cluster.sqlite.limits.wait"));
 }

@@ -6,11 +6,14 @@ namespace Cluster.Node.SqliteCluster;
 internal readonly record struct SqlUser(string Name, bool MayWrite);
 
 /// <summary>One attempt at an HTTP request, under one lease.</summary>
-internal sealed record SqlCall(Guid Id, SqlUser User, ReadOnlyMemory<byte> Body, bool IsCursor);
+/// <param name="Route">Below the database's URL.</param>
+/// <param name="MayBeLarge">No node reads a reply into memory to pass it on.</param>
+internal sealed record SqlCall(Guid Id, SqlUser User, ReadOnlyMemory<byte> Body, string Route = SqlCall.Pipeline, bool MayBeLarge = true)
+{
+    public const string Pipeline2 = "v2/pipeline", Pipeline = "v3/pipeline", Cursor = "v3/cursor";
 
-/// <param name="Json">Begins with an object, which lacks the txid.</param>
-/// <param name="Txid">Null if the results are provisional, or no SQL has run.</param>
-internal sealed record SqlReply(ReadOnlyMemory<byte> Json, long? Txid);
+    public bool IsCursor => Route == Cursor;
+}
 
 /// <summary>A call has failed as a whole, and its stream is gone. Unless the outcome is unknown, it has committed nothing.</summary>
 internal sealed class SqlCallException(int status, string message) : Exception(message)

@@ -3,10 +3,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.PageLogs;
+using Cluster.Actors.Topology;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using static Cluster.Node.SqliteCluster.SqlCallException;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -16,11 +18,12 @@ namespace Cluster.Node.SqliteCluster;
 /// Takes one Hrana request to the writer (docs/sqlite/sql.md).
 /// Invariant: it makes another attempt only when the last one has committed nothing and never will.
 /// </summary>
-internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context, bool isCursor)
+internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context, string route)
 {
     /// <summary>libSQL's clients read an error only if its type has no parameters.</summary>
     private const string JsonType = "application/json";
-    private const int PieceBytes = 64 << 10;
+    private const string PackedType = "application/octet-stream";
+    private const long BodyBytesMin = 30_000_000;
 
     private static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(20);
 
@@ -42,14 +45,19 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
             var body = await ReadBodyAsync().ConfigureAwait(false);
             if (SqlForwarding.CallOf(context) is var (id, generation, user))
             {
-                var reply = await RunHereAsync(new SqlCall(id, user, body, isCursor), generation, memory).ConfigureAwait(false);
+                using var reply = await RunHereAsync(CallOf(id, user, body), generation, memory).ConfigureAwait(false);
                 context.Response.Headers[SqlForwarding.TxidHeader] = reply.Txid?.ToString(CultureInfo.InvariantCulture);
-                await SendAsync("", reply.Json).ConfigureAwait(false);
+                await SendAsync("{", reply).ConfigureAwait(false);
+            }
+            else if (route.Split('/') is ["v1", var type])
+            {
+                using var reply = await RouteAsync(Hrana1.ToPipeline(body.Span, type), memory).ConfigureAwait(false);
+                await Hrana1.ReplyAsync(context, reply, JsonType).ConfigureAwait(false);
             }
             else
             {
-                var (json, txid) = await RouteAsync(body, memory).ConfigureAwait(false);
-                await SendAsync($"{{\"txid\":{txid?.ToString(CultureInfo.InvariantCulture) ?? "null"},", json[1..]).ConfigureAwait(false);
+                using var reply = await RouteAsync(body, memory).ConfigureAwait(false);
+                await SendAsync($"{{\"txid\":{reply.Txid?.ToString(CultureInfo.InvariantCulture) ?? "null"},", reply).ConfigureAwait(false);
             }
         }
         catch (SqlCallException e)
@@ -58,8 +66,14 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
         }
     }
 
+    private SqlCall CallOf(Guid id, SqlUser user, ReadOnlyMemory<byte> body) => route.StartsWith("v1", StringComparison.Ordinal)
+        ? new(id, user, body, SqlCall.Pipeline2)
+        : new(id, user, body, route, MayBeLarge: resp.Topology.Level >= FeatureLevels.ClusterState);
+
     private async Task<ReadOnlyMemory<byte>> ReadBodyAsync()
     {
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
+            size.MaxRequestBodySize = Math.Max(BodyBytesMin, 2L * databases.Limits.LengthMax);
         try
         {
             return await new BodyBudget(MemoryBudget.OfProcess).ReadAsync(context).ConfigureAwait(false);
@@ -82,7 +96,7 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
             {
                 var database = await databases.FindAsync(_name, confirm: attempt > 0, _aborted).ConfigureAwait(false)
                     ?? throw new SqlCallException(Status404NotFound, ClusterDatabases.Missing(_name));
-                return await AttemptAsync(database, new SqlCall(Guid.NewGuid(), user, body, isCursor), memory).ConfigureAwait(false);
+                return await AttemptAsync(database, CallOf(Guid.NewGuid(), user, body), memory).ConfigureAwait(false);
             }
             catch (Exception e) when (e is PageLogException or SqlCallException { Status: NotWriter })
             {
@@ -101,8 +115,9 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
         {
             if (head.Holder == resp.NodeId) return await RunHereAsync(call, head.Generation, memory).ConfigureAwait(false);
             var node = resp.Topology.Current.Find(head.Holder) ?? throw NoWriter(database);
-            string url = peers.UrlOf(node, $"{SqliteEndpoint.Path}/{_name}/v3/{(isCursor ? "cursor" : "pipeline")}");
-            return await SqlForwarding.SendAsync(peers.Lasting, url, call, head.Generation, IsOver, memory, _aborted).ConfigureAwait(false);
+            string url = peers.UrlOf(node, $"{SqliteEndpoint.Path}/{_name}/{call.Route}");
+            var buffer = SqlReply.NewBuffer(database.WorkFolder, memory);
+            return await SqlForwarding.SendAsync(peers.Lasting, url, call, head.Generation, IsOver, buffer, _aborted).ConfigureAwait(false);
         }
         catch (SqlCallException e) when (e.Status == Unknown)
         {
@@ -120,13 +135,15 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
 
     private static SqlCallException NoWriter(ClusterDatabase? database) => new(NotWriter, database?.Problem ?? "the writer is changing");
 
-    private async Task SendAsync(string start, ReadOnlyMemory<byte> rest)
+    /// <param name="start">Takes the place of the reply's first brace.</param>
+    private async Task SendAsync(string start, SqlReply reply)
     {
         var response = context.Response;
-        (response.ContentType, response.ContentLength) = (isCursor ? "application/x-ndjson" : JsonType, start.Length + rest.Length);
+        bool isPacked = context.Request.Headers.Accept.ToString().StartsWith(PackedType, StringComparison.Ordinal);
+        response.ContentType = route == SqlCall.Cursor ? "application/x-ndjson" : isPacked ? PackedType : JsonType;
+        response.ContentLength = start.Length + reply.Length - 1;
         await response.StartAsync(_aborted).ConfigureAwait(false);
         response.BodyWriter.Write(Encoding.ASCII.GetBytes(start));
-        for (int at = 0; at < rest.Length; at += PieceBytes)
-            await response.BodyWriter.WriteAsync(rest.Slice(at, Math.Min(PieceBytes, rest.Length - at)), _aborted).ConfigureAwait(false);
+        foreach (var piece in reply.Pieces()) await response.BodyWriter.WriteAsync(piece, _aborted).ConfigureAwait(false);
     }
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Cluster.Node.BucketCluster;
 using Cluster.Node.Http;
+using Cluster.Sqlite.Client;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.SqliteCluster;
@@ -22,9 +23,10 @@ internal static class SqlForwarding
             : null;
 
     /// <param name="isOver">Whether the lease has ended, so that a silent writer need not be awaited.</param>
+    /// <param name="body">Is disposed with the reply, or after a failure.</param>
     /// <exception cref="SqlCallException">The call has no reply.</exception>
     public static async Task<SqlReply> SendAsync(
-        HttpClient client, string url, SqlCall call, long generation, Func<bool> isOver, MemoryLease memory, CancellationToken aborted)
+        HttpClient client, string url, SqlCall call, long generation, Func<bool> isOver, RowBuffer body, CancellationToken aborted)
     {
         // With content, the client never repeats a request by itself.
         using var request = new HttpRequestMessage(HttpMethod.Post, url) { Content = new ReadOnlyMemoryContent(call.Body) };
@@ -32,34 +34,34 @@ internal static class SqlForwarding
         using var deposed = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         try
         {
-            var sending = client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, deposed.Token);
+            var sending = ExchangeAsync(client, request, body, deposed.Token);
             while (!sending.IsCompleted)
             {
                 // A writer that has handed over gets one more interval for its last replies.
-                bool wasOver = isOver();
+                var (wasOver, received) = (isOver(), body.Length);
                 await ((Task)sending).WaitAsync(LeasePoll, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (wasOver && !sending.IsCompleted) await deposed.CancelAsync().ConfigureAwait(false);
+                if (wasOver && !sending.IsCompleted && body.Length == received) await deposed.CancelAsync().ConfigureAwait(false);
             }
 
-            using var reply = await sending.ConfigureAwait(false);
-            byte[] body = await ReadAsync(reply.Content, memory, aborted).ConfigureAwait(false);
-            if (reply.StatusCode != HttpStatusCode.OK)
-                throw new SqlCallException((int)reply.StatusCode, ApiJson.Read<ApiError>(body).Error);
-            bool hasTxid = reply.Headers.TryGetValues(TxidHeader, out var txid);
-            return new SqlReply(body, hasTxid ? long.Parse(txid!.First(), CultureInfo.InvariantCulture) : null);
+            return await sending.ConfigureAwait(false);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or JsonException)
         {
+            body.Dispose();
             throw new SqlCallException(BucketPeers.WasNotSent(e) ? SqlCallException.NotWriter : SqlCallException.Unknown, e.Message);
         }
     }
 
-    /// <summary>The call may have committed, so its reply waits for memory and is not refused.</summary>
-    private static async Task<byte[]> ReadAsync(HttpContent content, MemoryLease memory, CancellationToken aborted)
+    /// <summary>The whole reply arrives before any of it goes on, so that a query can still be repeated if the writer dies.</summary>
+    private static async Task<SqlReply> ExchangeAsync(HttpClient client, HttpRequestMessage request, RowBuffer body, CancellationToken end)
     {
-        long length = content.Headers.ContentLength ?? 0;
-        while (!memory.TryCover(Math.Min(length, MemoryBudget.OfProcess.LeasedBytesMax / 2)))
-            await Task.Delay(LeasePoll, aborted).ConfigureAwait(false);
-        return await content.ReadAsByteArrayAsync(aborted).ConfigureAwait(false);
+        using var reply = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, end).ConfigureAwait(false);
+        var from = await reply.Content.ReadAsStreamAsync(end).ConfigureAwait(false);
+        while (await from.ReadAsync(body.GetMemory(), end).ConfigureAwait(false) is > 0 and var count) body.Advance(count);
+        if (reply.StatusCode != HttpStatusCode.OK)
+            throw new SqlCallException((int)reply.StatusCode, ApiJson.Read<ApiError>(body.Read(0, body.Length)).Error);
+        long? txid = reply.Headers.TryGetValues(TxidHeader, out var given) ? long.Parse(given.First(), CultureInfo.InvariantCulture) : null;
+        byte[] start = body.Read(0, Math.Min(body.Length, RowBuffer.PieceBytes));
+        return new(start, txid) { Rows = body, Gaps = [(start.Length, new(start.Length, body.Length))] };
     }
 }

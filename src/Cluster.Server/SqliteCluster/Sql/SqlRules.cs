@@ -6,21 +6,28 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>What the SQL of clients may do. It must reach no other file, and leave the WAL and the file's header to the node.</summary>
 internal static class SqlRules
 {
-    /// <summary>A temporary table of each connection.</summary>
-    public const string OwnTable = "_cluster_reset";
+    public const string CaseSensitiveLike = "case_sensitive_like";
+
+    /// <summary>The text of all views, or of a statement with many CTEs. A byte of it takes less than 64 of the stack.</summary>
+    public static readonly int ChainBytesMax = SqlThreads.StackBytes / 256;
+
+    /// <summary>The pragmas that belong to a stream, with their defaults. Any value of the first one changes LIKE for good.</summary>
+    public static readonly FrozenDictionary<string, long> Settings = new Dictionary<string, long>
+    {
+        [CaseSensitiveLike] = -1, ["analysis_limit"] = 0, ["automatic_index"] = 1, ["cell_size_check"] = 0, ["count_changes"] = 0,
+        ["defer_foreign_keys"] = 0, ["foreign_keys"] = 1, ["ignore_check_constraints"] = 0, ["legacy_alter_table"] = 0,
+        ["max_page_count"] = uint.MaxValue - 1, ["query_only"] = 0, ["read_uncommitted"] = 0, ["recursive_triggers"] = 0,
+        ["reverse_unordered_selects"] = 0, ["secure_delete"] = 0, ["trusted_schema"] = 1,
+    }.ToFrozenDictionary();
 
     /// <summary>They take an argument, and leave the connection as it is.</summary>
     private static readonly FrozenSet<string> Commands = Set(
         "application_id foreign_key_check foreign_key_list incremental_vacuum index_info index_list index_xinfo integrity_check optimize "
-        + "quick_check table_info table_list table_xinfo user_version");
-
-    private static readonly FrozenSet<string> StreamSettings = Set(
-        "analysis_limit automatic_index case_sensitive_like defer_foreign_keys foreign_keys ignore_check_constraints legacy_alter_table "
-        + "read_uncommitted recursive_triggers reverse_unordered_selects secure_delete synchronous");
+        + "quick_check shrink_memory table_info table_list table_xinfo user_version");
 
     private static readonly FrozenSet<string> Readable = Set(
-        "auto_vacuum busy_timeout cache_size collation_list compile_options data_version database_list encoding freelist_count "
-        + "function_list journal_mode locking_mode max_page_count module_list page_count page_size pragma_list query_only schema_version");
+        "auto_vacuum cache_spill collation_list compile_options data_version database_list encoding freelist_count "
+        + "function_list journal_mode locking_mode module_list page_count page_size pragma_list schema_version");
 
     private static readonly FrozenSet<string> Modules = Set("fts3 fts3tokenize fts4 fts4aux fts5 fts5vocab geopoly rtree rtree_i32");
     private static readonly FrozenSet<string> ForbiddenFunctions = Set("fts3_tokenizer load_extension");
@@ -32,23 +39,17 @@ internal static class SqlRules
         SQLITE_ATTACH or SQLITE_DETACH when !isVacuum || first != "" => "ATTACH and VACUUM INTO are not allowed: SQL reaches no other file",
         SQLITE_PRAGMA when !AllowsPragma(first!, second) => $"PRAGMA {first} is not allowed{(second is null ? "" : " with this value")}: "
             + (Is(first, "writable_schema")
-                ? "import a database that has virtual tables with .backup, not .dump (docs/sqlite/cluster.md)"
-                : "the node manages the file, its locks and its cache, so remove the statement"),
+                ? "use `cluster sqlite import`, not .dump, for a database that has virtual tables"
+                : "it is unknown, or would change what the node manages (docs/sqlite/sql.md)"),
         SQLITE_FUNCTION when ForbiddenFunctions.Contains(second!) => $"the function {second} is not allowed",
         SQLITE_CREATE_VTABLE when !Modules.Contains(second!) => $"the module {second} is not allowed",
-        not SQLITE_PRAGMA when Is(first, OwnTable) || Is(second, OwnTable) => $"the name {OwnTable} is reserved",
         _ => null,
     };
 
-    /// <summary>Whether the action leaves something in the connection that the next stream must not find.</summary>
-    public static bool LeavesState(int action, string? first, string? second, string? database) => action == SQLITE_PRAGMA
-        ? second is not null && (StreamSettings.Contains(first!) || Is(database, "temp"))
-        : action != SQLITE_READ && Is(database, "temp");
+    private static bool AllowsPragma(string name, string? value) =>
+        Commands.Contains(name) || Settings.ContainsKey(name) || (value is null && (Readable.Contains(name) || IdlePragmas.IsNumber(name)));
 
-    private static bool AllowsPragma(string name, string? value) => Commands.Contains(name) || StreamSettings.Contains(name)
-        || (value is null ? Readable.Contains(name) : Is(name, "journal_mode") && Is(value, "wal"));
-
-    private static bool Is(string? text, string word) => word.Equals(text, StringComparison.OrdinalIgnoreCase);
+    public static bool Is(string? text, string word) => word.Equals(text, StringComparison.OrdinalIgnoreCase);
 
     private static FrozenSet<string> Set(string words) => words.Split(' ').ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 }

@@ -11,7 +11,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private const int BatonDigits = 48;
 
     private readonly SqlLimits _limits = database.Settings.Limits;
-    private readonly SqlStreams _streams = new(writer.Path, database.Settings.Limits);
+    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
     private int _committing;
 
     public int Streams => _streams.Count;
@@ -25,23 +25,25 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     {
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
+        bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
+        var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
         SqlStream? stream = null;
         PipelineRun? run = null;
         try
         {
-            stream = pipeline.Baton is { } shown
-                ? _streams.Resume(shown, call.User)
-                : await _streams.OpenAsync(call.User, ended.Token).ConfigureAwait(false);
+            stream = (pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton)) is { } state
+                ? await _streams.OpenAsync(call.User, state, ended.Token).ConfigureAwait(false)
+                : _streams.Resume(pipeline.Baton!, call.User);
             await SqlThreads.Enter();
-            run = new PipelineRun(call.Id, stream, writer, _limits, new ResultBudget(_limits.ReplyBytes, memory), ended.Token);
+            run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
-            string? baton = stream.IsClosed ? null : RandomNumberGenerator.GetHexString(BatonDigits);
-            var json = HranaReply.Write(database.Id, baton, pipeline.Requests, outcomes, call.IsCursor);
-            if (run.MayHaveCommitted) writer.Receipts.Finish(call.Id, json);
+            string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
+            var reply = HranaReply.Write(database.Id, baton, resting is not null, pipeline.Requests, outcomes, call.IsCursor, results);
+            if (run.MayHaveCommitted) writer.Receipts.Finish(call.Id, reply.Gaps is [] ? reply.Json : default);
             long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
-            if (baton is not null) _streams.Park(baton, stream);
+            if (!stream.IsClosed) _streams.Park(baton!, stream);
             stream = null;
-            return new SqlReply(json, txid);
+            return reply with { Txid = txid };
         }
         catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException)
         {
@@ -52,8 +54,13 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         }
         finally
         {
-            if (stream is not null) writer.Receipts.Finish(call.Id, reply: default);
-            stream?.Dispose();
+            if (stream is not null)
+            {
+                writer.Receipts.Finish(call.Id, reply: default);
+                stream.Dispose();
+                results.Rows.Dispose();
+            }
+
             if (run is { MayHaveCommitted: true }) Interlocked.Decrement(ref _committing);
         }
     }
@@ -64,6 +71,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         Interlocked.Increment(ref _committing);
         writer.Receipts.Begin(call);
     }
+
+    /// <inheritdoc cref="SqlStreams.RetireConnections"/>
+    public void RetireConnections() => _streams.RetireConnections();
 
     /// <summary>Call after the lifetime has ended.</summary>
     public void Dispose() => _streams.Dispose();

@@ -4,12 +4,15 @@ namespace Cluster.Node.SqliteCluster;
 
 /// <summary>What lasts between the calls of one client: a connection, its transaction, and stored SQL. One call at a time.</summary>
 /// <param name="giveBack">Takes the connection in the end.</param>
-internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTurn turn, Action giveBack) : IDisposable
+internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTurn turn, string folder, Action giveBack) : IDisposable
 {
-    private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20;
+    private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20, RestingLengthMax = 2048;
 
-    private readonly Dictionary<int, string> _stored = [];
-    private int _storedLength;
+    private readonly Dictionary<int, string> _stored = connection.State.Stored;
+    private int _storedLength = connection.State.Stored.Values.Sum(sql => sql.Length);
+    private Upload? _upload;
+
+    public Upload Upload => IsClosed ? throw Closed() : _upload ??= new(folder);
 
     public SqlUser User => user;
 
@@ -49,7 +52,7 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
 
     public void Store(int id, string sql)
     {
-        if (_stored.Count == StoredTextsMax || _storedLength + sql.Length > StoredLengthMax)
+        if (_stored.Count >= StoredTextsMax || _storedLength + sql.Length > StoredLengthMax)
             throw new StatementException(SQLITE_TOOBIG, $"a stream stores {StoredTextsMax} texts with {StoredLengthMax} characters in all");
         if (!_stored.TryAdd(id, sql)) throw new StatementException(SQLITE_ERROR, $"sql_id {id} is in use", "SQL_EXISTS");
         _storedLength += sql.Length;
@@ -60,12 +63,22 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
     public SqlText TextOf(string? sql, int? id) => new(
         sql ?? _stored.GetValueOrDefault(id!.Value) ?? throw new StatementException(SQLITE_ERROR, $"no sql_id {id}", "SQL_NOT_FOUND"));
 
+    /// <summary>Gives up the connection, if a baton can hold all the state. Returns that baton.</summary>
+    public string? TryRest()
+    {
+        if (IsClosed || _upload is not null || _storedLength > RestingLengthMax || !connection.TrySaveState()) return null;
+        string baton = connection.State.ToBaton();
+        Dispose();
+        return baton;
+    }
+
     public void Dispose()
     {
         if (IsClosed) return;
         IsClosed = true;
         giveBack();
         ReleaseTurn();
+        _upload?.Dispose();
     }
 
     private static StatementException Closed() =>

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using static SQLitePCL.raw;
 
 namespace Cluster.Node.SqliteCluster;
@@ -6,6 +7,11 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>The statements of a text that have not been prepared yet.</summary>
 internal sealed class SqlText
 {
+    private const int ShortChainMax = 100;
+
+    /// <summary>Matches where a CTE may begin.</summary>
+    private static readonly Regex Link = new(@"\b(?>AS|MATERIALIZED)(?>[\s\uFEFF]*)(\(|--|/\*)", RegexOptions.IgnoreCase);
+
     /// <summary>Ends with a zero byte. Without it, SQLite copies all the rest for each statement.</summary>
     private readonly byte[] _bytes;
     private int _at;
@@ -14,10 +20,13 @@ internal sealed class SqlText
     {
         if (sql.Contains('\0')) throw new StatementException(SQLITE_ERROR, "the SQL has a NUL character; pass such text as an argument");
         _bytes = Encoding.UTF8.GetBytes(sql + '\0');
+        MayChainTooFar = _bytes.Length > SqlRules.ChainBytesMax && Link.Count(sql) > ShortChainMax;
         Advance(0);
     }
 
     public ReadOnlySpan<byte> Rest => _bytes.AsSpan(_at);
+
+    public bool MayChainTooFar { get; }
 
     public bool IsEmpty => _bytes[_at] == 0;
 

@@ -7,11 +7,12 @@ namespace Cluster.Node.SqliteCluster;
 internal readonly struct SqlThreads : INotifyCompletion
 {
     /// <summary>
-    /// SQLite follows chains of CTEs, views and triggers by unbounded recursion, and no overflow can be caught. Each level also takes
-    /// heap, so a stack is as large as the heap's default limit. Only the part that is used takes memory.
+    /// SQLite follows chains of CTEs, views and triggers by unbounded recursion, and no overflow can be caught. So stacks are large, and
+    /// <see cref="SqlRules.ChainBytesMax"/> keeps the chains within them. Only the part that is used takes memory.
     /// </summary>
-    private static readonly WorkerPool Pool =
-        new("sql", Math.Max(64, 4 * Environment.ProcessorCount)) { StackBytes = MemoryBudget.Scale(1024) << 20 };
+    public static readonly int StackBytes = Math.Max(128, MemoryBudget.Scale(1024)) << 20;
+
+    private static readonly WorkerPool Pool = new("sql", Math.Max(64, 4 * Environment.ProcessorCount)) { StackBytes = StackBytes };
 
     [ThreadStatic]
     private static Action? _next;

@@ -18,5 +18,7 @@ internal sealed class StatementException(int extendedCode, string message, strin
 
     public string Code => code ?? "SQLITE_" + (Names.ElementAtOrDefault(PrimaryCode) ?? "ERROR");
 
+    public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
+
     public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
 }

@@ -1,0 +1,80 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics;
+using Cluster.Node.Tests;
+using Cluster.TestSupport;
+using Xunit.Abstractions;
+
+namespace Cluster.Sqlite.Client.Tests;
+
+[Collection(nameof(TestNode))]
+public sealed class SessionTests(TestNode node, ITestOutputHelper output)
+{
+    private readonly string _database = node.NewDatabase();
+
+    [Theory]
+    [Trait("Tier", "2")]
+    [InlineData("America/New_York", 1000)]
+    [InlineData("Australia/Lord_Howe", 2000)]
+    [InlineData("NPT-5:45", 3000)]
+    public async Task Random_calls_give_the_outcomes_of_a_file_in_any_time_zone(string zone, int seed)
+    {
+        using var folder = new TemporaryFolder();
+        string[] arguments = [typeof(RandomCalls).Assembly.Location, _database, folder.Path, $"{seed}", $"{Loops.Of(40)}"];
+        var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, Environment = { ["TZ"] = zone } };
+        using var child = Process.Start(start)!;
+        string report = await child.StandardOutput.ReadToEndAsync();
+        await child.WaitForExitAsync();
+        Assert.True(child.ExitCode == 0, report);
+        if (Loops.AreFull) Assert.DoesNotContain(" 0 local", report);
+        output.WriteLine(report);
+    }
+
+    [Fact]
+    public void A_connection_keeps_its_state_while_it_is_closed_and_another_has_none_of_it()
+    {
+        using var db = new ClusterSqliteConnection(_database + ";Create=true");
+        string[] calls =
+        [
+            "PRAGMA foreign_keys = OFF", "CREATE TEMP TABLE s(v)", "INSERT INTO s VALUES(1), (2)", "BEGIN;", "DELETE FROM s", "ROLLBACK;",
+        ];
+        foreach (string sql in calls) db.Execute(sql);
+        const string query = "SELECT foreign_keys, last_insert_rowid(), total_changes() FROM pragma_foreign_keys";
+        Assert.Equal(((0, 2, 4), 2), (db.QuerySingle<(int, int, int)>(query), db.ExecuteScalar<int>("SELECT count(*) FROM s")));
+        using var other = TestNode.Open(_database);
+        Assert.Equal((1, 0, 0), other.QuerySingle<(int, int, int)>(query));
+    }
+
+    [Fact]
+    public void A_reader_blocks_no_writer_and_a_writer_gives_others_the_error_of_a_locked_file()
+    {
+        using ClusterSqliteConnection reader = TestNode.Open(_database), writer = TestNode.Open(_database);
+        writer.Execute("CREATE TABLE t AS SELECT 1 AS v");
+        using (reader.BeginTransaction(IsolationLevel.ReadUncommitted))
+        using (reader.ExecuteReader("SELECT * FROM t"))
+            writer.Execute("BEGIN; UPDATE t SET v = 2");
+        var error = Assert.Throws<ClusterSqliteException>(() => reader.Execute("DELETE FROM t", commandTimeout: 1));
+        Assert.Equal(("SQLite Error 5: 'database is locked'.", false), (error.Message, error.IsOutcomeUnknown));
+    }
+
+    [Fact]
+    [Trait("Tier", "2")]
+    public void A_blob_of_64_MiB_and_a_result_beyond_memory_come_back_whole()
+    {
+        using var db = TestNode.Open(_database + ";Local Reads=false");
+        byte[] blob = new byte[64 << 20];
+        new Random(1).NextBytes(blob);
+        db.Execute("CREATE TABLE t(v); INSERT INTO t VALUES(@blob)", new { blob });
+        Assert.True(blob.AsSpan().SequenceEqual(db.ExecuteScalar<byte[]>("SELECT v FROM t")));
+        const string rows = "WITH n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT 50000) SELECT i, printf('%1000d', i) FROM n";
+        Assert.Equal(Enumerable.Range(0, 50_000).Select(i => (i, $"{i,1000}")), db.Query<(int, string)>(rows, buffered: false));
+    }
+
+    [Fact]
+    public void An_embedded_node_leaves_the_heap_limits_of_its_process_alone()
+    {
+        using DbConnection db = TestNode.Open(_database);
+        db.Execute("CREATE TABLE t(v); PRAGMA soft_heap_limit = 1000000");
+        Assert.Equal((0, 0), (SQLitePCL.raw.sqlite3_hard_heap_limit64(-1), SQLitePCL.raw.sqlite3_soft_heap_limit64(-1)));
+    }
+}

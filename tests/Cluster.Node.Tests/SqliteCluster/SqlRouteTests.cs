@@ -15,6 +15,8 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
 
+    private string Url => $"cluster://{node.Http.BaseAddress!.Authority}/{_name}";
+
     public async Task InitializeAsync()
     {
         Assert.Equal(HttpStatusCode.Created, (await node.Http.PutAsync(_name, null)).StatusCode);
@@ -63,8 +65,8 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
             "step_begin step_end step_error step_begin row step_end",
             string.Join(' ', lines[1..].Select(line => line.GetProperty("type"))));
         Assert.Equal(2067, lines[3].GetProperty("error").GetProperty("extended_code").GetInt32());
-        Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(first.Baton(), "COMMIT"))).Summary());
         Assert.Equal("", (await PostAsync(Body(lines[0].Baton(), "COMMIT", Close))).Summary());
+        Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(lines[0].Baton(), "COMMIT"))).Summary());
     }
 
     [Fact]
@@ -90,14 +92,15 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         string[] forbidden =
         [
             $"ATTACH '{other}' AS o", "ATTACH '' AS o", $"ATTACH '' || '{other}' AS o", $"VACUUM INTO '{other}'",
-            $"SELECT load_extension('{other}')", "SELECT fts3_tokenizer('simple')", "pragma main.Journal_Mode = delete",
-            "EXPLAIN PRAGMA locking_mode=exclusive", "PRAGMA wal_checkpoint", "PRAGMA wal_autocheckpoint=1", "PRAGMA writable_schema=on",
-            "PRAGMA schema_version=1", "PRAGMA page_size=512", "PRAGMA hard_heap_limit=0", "PRAGMA query_only=0",
-            $"PRAGMA temp_store_directory='{node.Folder.Path}'", "DROP TABLE _cluster_reset",
-            "CREATE TEMP TRIGGER g AFTER INSERT ON _cluster_reset BEGIN DELETE FROM t; END",
+            $"SELECT load_extension('{other}')", "SELECT fts3_tokenizer('simple')",
+            "EXPLAIN PRAGMA locking_mode=exclusive", "PRAGMA writable_schema=on", "PRAGMA schema_version=1", "PRAGMA hard_heap_limit=0",
+            $"PRAGMA temp_store_directory='{node.Folder.Path}'", "PRAGMA encoding='UTF-16'", "EXPLAIN PRAGMA wal_checkpoint",
         ];
         foreach (string sql in forbidden) Assert.Equal((sql, "SQLITE_AUTH"), (sql, await RunAsync(sql)));
         Assert.False(File.Exists(other));
+        Assert.Equal("wal normal 0 0 0 wal normal 4096", await RunAsync(
+            "pragma main.Journal_Mode = delete", "PRAGMA locking_mode=exclusive", "PRAGMA wal_checkpoint(TRUNCATE)", "PRAGMA page_size=512",
+            "VACUUM", "SELECT * FROM pragma_journal_mode, pragma_locking_mode, pragma_page_size"));
         Assert.Equal("wal a b SQLITE_ERROR SQLITE_ERROR ok", await RunAsync(
             "PRAGMA journal_mode=WAL", "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO f VALUES('a b')", "VACUUM", "ANALYZE",
             "PRAGMA optimize", "ALTER TABLE t RENAME TO u", "ALTER TABLE u RENAME v TO w", "SELECT * FROM pragma_foreign_key_check",
@@ -129,9 +132,10 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         string[] writes =
         [
             "INSERT INTO t VALUES(1)", "BEGIN IMMEDIATE", "PRAGMA user_version=1", "VACUUM", "CREATE TEMP TABLE x(v)", "PRAGMA optimize",
-            "SELECT optimize(f) FROM f LIMIT 1",
+            "SELECT optimize(f) FROM f LIMIT 1", """{"type": "upload", "part": ""}""", """{"type": "import", "replaces": true}""",
         ];
         foreach (string sql in writes) Assert.Equal((sql, "SQLITE_READONLY"), (sql, (await PostAsync(Body(null, sql), "r")).Summary()));
+        Assert.Equal("SQLITE_AUTH", (await PostAsync(Body(null, "PRAGMA query_only=0"), "r")).Summary());
         string? baton = (await PostAsync(Body(null, "BEGIN", "INSERT INTO t VALUES(1)"), "w")).Baton();
         Assert.Equal("0", (await PostAsync(Body(null, "SELECT count(*) FROM t"), "r")).Summary());
         Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(baton, "COMMIT"), "x")).Summary());
@@ -154,6 +158,61 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         Assert.Equal("0", TestDatabase.Run(await ReplicaAsync(), "SELECT count(*) FROM sqlite_master"));
     }
 
+    [Fact]
+    public async Task Hrana_1_and_2_have_Base64_without_padding()
+    {
+        Assert.Equal("AP8 \ufffd /w", await SendAsync("v2/pipeline", Body(null, "SELECT x'00ff', '' || x'ff'")));
+        Assert.Equal("AP8", await SendAsync("v1/execute", """{"stmt": {"sql": "SELECT x'00ff'"}}"""));
+        Assert.Equal("SQLITE_ERROR", await SendAsync("v1/execute", """{"stmt": {"sql": "nonsense"}}""", HttpStatusCode.BadRequest));
+        Assert.Equal("1", await SendAsync("v1/batch", """{"batch": {"steps": [{"stmt": {"sql": "SELECT 1"}}]}}"""));
+
+        async Task<string> SendAsync(string route, string body, HttpStatusCode status = HttpStatusCode.OK)
+        {
+            using var reply = await node.Http.PostAsync($"{_name}/{route}", new StringContent(body));
+            Assert.Equal(status, reply.StatusCode);
+            return JsonElement.Parse(await reply.Content.ReadAsStringAsync()).Summary();
+        }
+    }
+
+    [Theory]
+    [InlineData("page_size=4096")]
+    [InlineData("page_size=1024")]
+    [InlineData("encoding='UTF-16'")]
+    public async Task A_file_goes_in_and_out_whole_and_so_does_a_past_state(string form)
+    {
+        const string query = "SELECT u.rowid || f.v || length(b) || user_version FROM u, f('é'), pragma_user_version";
+        string file = Path.Combine(node.Folder.Path, _name);
+        long before = (await PostAsync(Body(null, "INSERT INTO t VALUES('old')"))).GetProperty("txid").GetInt64();
+        await File.WriteAllBytesAsync(file, []);
+        TestDatabase.Run(
+            file, $"PRAGMA {form}", "PRAGMA user_version=7", "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO f VALUES('é')",
+            "CREATE TABLE u(b)", "INSERT INTO u(rowid, b) VALUES(5, randomblob(600000))");
+        Assert.Contains("not empty", await VerbAsync("import", file, Url));
+        Assert.StartsWith("imported", await VerbAsync("import", "-replace", file, Url));
+        Assert.Equal("5é6000007", await RunAsync(query));
+        Assert.Equal("5é6000007", TestDatabase.Run(await ReplicaAsync(), query));
+        Assert.StartsWith("exported", await VerbAsync("export", Url, file + ".out"));
+        Assert.Equal("5é6000007", TestDatabase.Run(file + ".out", query));
+        Assert.StartsWith("imported", await VerbAsync("import", "-replace", "-txid", $"{before:x16}", Url, Url));
+        Assert.Equal("old 0", await RunAsync("SELECT * FROM t", "PRAGMA user_version"));
+    }
+
+    [Fact]
+    public async Task A_missing_foreign_or_damaged_file_is_not_imported()
+    {
+        string file = Path.Combine(node.Folder.Path, _name);
+        Assert.Contains("no such folder or file", await VerbAsync("import", "-replace", file, Url));
+        await VerbAsync("export", Url, file);
+        byte[] bytes = await File.ReadAllBytesAsync(file);
+        bytes[4096] = 0xff;
+        await File.WriteAllBytesAsync(file, bytes);
+        Assert.Matches("(damaged|malformed).*Nothing was imported", await VerbAsync("import", "-replace", file, Url));
+        await File.WriteAllTextAsync(file, "CREATE TABLE t(v);");
+        Assert.Contains("not a SQLite database", await VerbAsync("import", "-replace", file, Url));
+        Assert.Equal("SQLITE_CANTOPEN", await RunAsync("""{"type": "import", "replaces": true}"""));
+        Assert.Equal("0", await RunAsync("SELECT count(*) FROM t"));
+    }
+
     private async Task<string> ReplicaAsync()
     {
         var status = JsonElement.Parse(await node.Http.GetStringAsync($"{_name}?txid=latest"));
@@ -162,10 +221,10 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         return path;
     }
 
-    private async Task<string> VerbAsync(string verb)
+    private async Task<string> VerbAsync(string verb, params string[] arguments)
     {
         using var text = new StringWriter();
-        await ClusterProgram.RunAsync(["sqlite", verb, $"cluster://{node.Http.BaseAddress!.Authority}/{_name}"], text, text);
+        await ClusterProgram.RunAsync(["sqlite", verb, .. arguments.DefaultIfEmpty(Url)], text, text);
         return text.ToString();
     }
 

@@ -32,6 +32,8 @@ internal sealed class ReplicaArgument
     public static SettingsException NoSuchDatabase(PageLogStore store) =>
         new($"{store.Address}: the cluster has no database of that name; GET {SqliteEndpoint.Path} lists those of a node");
 
+    public string TextOf(ParseResult parsed) => parsed.GetRequiredValue(_source);
+
     public IReplicaStore Open(ParseResult parsed, out string? databasePath)
     {
         string source = parsed.GetRequiredValue(_source);

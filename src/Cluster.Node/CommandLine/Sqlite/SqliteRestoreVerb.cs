@@ -36,7 +36,12 @@ internal sealed class SqliteRestoreVerb
 
     public static Command Create() => new SqliteRestoreVerb()._command;
 
-    private static string Describe(SqliteRestorePlan plan) =>
+    public static string OutputPath(string text, string name = "-o") =>
+        string.IsNullOrWhiteSpace(text) || Path.EndsInDirectorySeparator(text) || Directory.Exists(text)
+            ? throw new SettingsException($"{name}: expected the path of a file, got '{text}'")
+            : SqliteConfig.ExpandPath(text);
+
+    public static string Describe(SqliteRestorePlan plan) =>
         $"{(plan.TxId.IsZero ? "the state" : $"TXID {plan.TxId}")} of {SqliteRestorePlanner.Format(plan.Timestamp)}";
 
     private static void WritePlan(TextWriter output, SqliteRestorePlan plan)
@@ -112,11 +117,6 @@ internal sealed class SqliteRestoreVerb
         }
 
         return ExitCode.Ok;
-
-        static string OutputPath(string text) => string.IsNullOrWhiteSpace(text) || Path.EndsInDirectorySeparator(text)
-            || Directory.Exists(text)
-            ? throw new SettingsException($"-o: expected the path of a file, got '{text}'")
-            : SqliteConfig.ExpandPath(text);
     }
 
     private async Task RestoreAsync(

@@ -23,7 +23,7 @@ internal static class SqliteVerb
         group.Add(SqliteLtxVerb.Create());
         group.Add(SqliteValidateVerb.Create());
         foreach (var verb in DatabaseVerbs.Create().Concat(ControlVerbs.Create())) group.Add(verb);
-        foreach (var verb in ClusterDatabaseVerbs.Create()) group.Add(verb);
+        foreach (var verb in ClusterDatabaseVerbs.Create().Concat(FileVerbs.Create())) group.Add(verb);
         group.Add(VersionVerb.Create());
         return group;
     }

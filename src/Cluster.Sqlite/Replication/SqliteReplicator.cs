@@ -22,6 +22,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     internal static readonly TimeSpan StandByInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly string _path;
+    private readonly IReplicaStore _store;
     private readonly SqliteReplicatorOptions _options;
     private readonly StagingFolder _staging;
     private readonly DatabaseMonitor _monitor;
@@ -45,7 +46,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     private SqliteReplicator(string path, IReplicaStore store, SqliteReplicatorOptions options)
     {
-        (_path, _options) = (path, options);
+        (_path, _store, _options) = (path, store, options);
         _lease = options.LeaseDuration > TimeSpan.Zero ? new LeaseKeeper(path, store, options) : null;
         _staging = new StagingFolder(options.MetaPathOf(path), options.StandByIfInUse);
         _monitor = new DatabaseMonitor(path, _staging, options, Counters, _closing.Token);
@@ -224,6 +225,9 @@ public sealed class SqliteReplicator : IAsyncDisposable
         using var scope = await SemaphoreScope.EnterAsync(wait ? _syncing : null, cancellation).ConfigureAwait(false);
         ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _closing.Token);
+        if (wait && !_staging.TryHold()
+            && await StandBySync.TryAwaitAsync(_path, _store, _staging, _options, either.Token).ConfigureAwait(false) is { } confirmed)
+            return confirmed;
         bool exists = await Task.Run(() => TrySyncAsync(wait, either.Token), cancellation).ConfigureAwait(false);
         return exists ? Status : throw Missing();
     }

@@ -69,7 +69,7 @@ public sealed record SqliteReplicatorOptions
 
     /// <summary>
     /// If another replicator has the database, as in a deploy without downtime, this one starts all the same and takes over when that ends.
-    /// Until then <see cref="SqliteReplicator.SyncAsync(CancellationToken)"/> throws.
+    /// Until then <see cref="SqliteReplicator.SyncAsync(CancellationToken)"/> waits for the other's upload, and throws after 5 s.
     /// </summary>
     public bool StandByIfInUse { get; init; }
 

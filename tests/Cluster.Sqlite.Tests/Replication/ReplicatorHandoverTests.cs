@@ -72,13 +72,17 @@ public class ReplicatorHandoverTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_replicator_that_stands_by_confirms_nothing_until_it_continues_with_a_delta()
+    public async Task A_replicator_that_stands_by_confirms_only_what_the_other_has_uploaded_and_continues_with_a_delta()
     {
         await using var first = await StartAsync();
         await WriteAsync(first);
         await using var second = await StartAsync(Manual with { StandByIfInUse = true });
+        Database.Insert();
         await Assert.ThrowsAsync<IOException>(() => second.SyncAsync());
-        await WriteAsync(first);
+        var waiting = second.SyncAsync();
+        Assert.Equal(await WriteAsync(first), (await waiting).ReplicatedTxId.Value);
+        await using (var elsewhere = await SqliteReplicator.StartAsync(Database.Path, Replica + "2", Manual with { StandByIfInUse = true }))
+            await Assert.ThrowsAsync<IOException>(() => elsewhere.SyncAsync());
         await first.StopAsync();
         Assert.Equal((3ul, 0), (await WriteAsync(second), second.Counters.FullCopies));
         await AssertRestoresAsync();

@@ -46,6 +46,19 @@ public sealed class DatabaseCopyTests : IDisposable
     }
 
     [Fact]
+    public void A_reader_in_the_same_process_keeps_its_lock_when_the_copy_is_closed()
+    {
+        using var source = new LiveDatabase();
+        using var capture = DatabaseCapture.Open(source.Path, TimeSpan.Zero, _checksums);
+        string path = source.PathOf("copy.db");
+        var copy = new DatabaseCopy(path);
+        Ship(capture, copy);
+        using var reader = SqliteConnection.OpenWal(path, TimeSpan.Zero);
+        copy.Dispose();
+        Assert.Contains("locked", LiveDatabase.Shell(path, "PRAGMA journal_mode=delete"));
+    }
+
+    [Fact]
     public async Task A_full_WAL_restarts_without_a_moment_free_of_readers()
     {
         using var source = new LiveDatabase();

@@ -17,6 +17,9 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
 
     public bool IsAsync => isAsync;
 
+    /// <summary>A query stops after its first row.</summary>
+    public bool IsScalar { get; init; }
+
     public CancellationToken Cancellation => cancellation;
 
     public bool HasTime => timeoutSeconds == 0 || Stopwatch.GetElapsedTime(_start).TotalSeconds < timeoutSeconds;

@@ -69,10 +69,11 @@ public sealed class ClusterSqliteCommand : DbCommand
     public override async Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken) =>
         Changes(await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false));
 
-    public override object? ExecuteScalar() => FirstValue(ExecuteReader());
+    public override object? ExecuteScalar() =>
+        FirstValue(RunAsync(default, isAsync: false, CancellationToken.None, isScalar: true).GetAwaiter().GetResult());
 
     public override async Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken) =>
-        FirstValue(await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false));
+        FirstValue(await RunAsync(default, isAsync: true, cancellationToken, isScalar: true).ConfigureAwait(false));
 
     protected override DbParameter CreateDbParameter() => CreateParameter();
 
@@ -92,7 +93,7 @@ public sealed class ClusterSqliteCommand : DbCommand
         using (reader) return reader.Read() ? reader.GetValue(0) : null;
     }
 
-    private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation)
+    private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation, bool isScalar = false)
     {
         var connection = OpenConnection;
         if (Transaction != connection.Transaction)
@@ -106,14 +107,14 @@ public sealed class ClusterSqliteCommand : DbCommand
         using var link = cancellation.Register(running.Cancel);
         try
         {
-            var call = new Call(isAsync, CommandTimeout, running.Token);
+            var call = new Call(isAsync, connection.Session.Timeout(CommandTimeout), running.Token) { IsScalar = isScalar };
             var results = await connection.Session.ExecuteAsync(statements, call).ConfigureAwait(false);
             WasLocal = results is [{ IsLocal: true }, ..];
             return new ResultReader(results, connection, behavior.HasFlag(CommandBehavior.CloseConnection));
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            throw new OperationCanceledException(cancellation);
+            throw new TaskCanceledException(null, null, cancellation);
         }
     }
 

@@ -8,7 +8,7 @@ namespace Cluster.Sqlite.Client;
 /// <summary>
 /// A connection to a SQLite database in a cluster, such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.
 /// Opening it contacts no node, and it outlives failovers. Its pragmas, counters and temporary tables last until it is disposed.
-/// One thread uses it at a time.
+/// Its pragmas and counters then go to a later connection, as in a file's pool. One thread uses it at a time.
 /// </summary>
 public sealed class ClusterSqliteConnection : DbConnection
 {
@@ -68,7 +68,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     public override void Open()
     {
         if (_isOpen) return;
-        (_session ??= new(Remote)).Open();
+        (_session ??= Remote.TakeSession()).Open();
         _isOpen = true;
         OnStateChange(new(ConnectionState.Closed, ConnectionState.Open));
     }
@@ -119,7 +119,7 @@ public sealed class ClusterSqliteConnection : DbConnection
         new(BeginAsync(IsolationLevel.Unspecified, deferred, isAsync: true, cancellationToken));
 
     internal Task<List<StatementResult>> RunAsync(string sql, bool isAsync, CancellationToken cancellation = default) =>
-        Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, DefaultTimeout, cancellation));
+        Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, Session.Timeout(DefaultTimeout), cancellation));
 
     /// <summary>Rolls an open transaction back, without waiting.</summary>
     internal void EndSession()

@@ -35,6 +35,7 @@ internal sealed class ConnectionSettings
         MaxStaleness = TimeSpan.FromMilliseconds(Number("milliseconds", "Max Staleness") ?? 0);
         LocalReads = Flag("Local Reads") ?? true;
         ForeignKeys = Flag("Foreign Keys");
+        Pooling = Flag("Pooling") ?? true;
         Create = Flag("Create") ?? false;
 
         if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
@@ -60,6 +61,8 @@ internal sealed class ConnectionSettings
     public bool LocalReads { get; }
 
     public bool? ForeignKeys { get; }
+
+    public bool Pooling { get; }
 
     public bool Create { get; }
 

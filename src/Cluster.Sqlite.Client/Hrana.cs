@@ -38,6 +38,7 @@ internal static class Hrana
         json.WriteString("baton", baton);
         json.WriteStartObject("session");
         json.WriteBase64String("zone", ZoneTable.Local);
+        if (call.IsScalar) json.WriteBoolean("is_scalar", true);
         if (switchesKeys) json.WriteBoolean("switches_keys", true);
         if (call.Limits is var (wait, run))
         {

@@ -11,6 +11,7 @@ internal sealed class RemoteDatabase
     private readonly NodeClient _nodes;
     private readonly ReplicaLocator _replica;
     private readonly ReadFloor _floor = new();
+    private readonly ConcurrentStack<Session> _pool = new();
 
     private RemoteDatabase(ConnectionSettings settings)
     {
@@ -22,6 +23,14 @@ internal sealed class RemoteDatabase
     public ConnectionSettings Settings { get; }
 
     public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
+
+    public Session TakeSession() => _pool.TryPop(out var session) ? session : new(this);
+
+    /// <summary>It holds nothing on a node, and there are never more than were in use at once.</summary>
+    public void Return(Session session)
+    {
+        if (Settings.Pooling) _pool.Push(session);
+    }
 
     public async Task<PipelineReply> SendAsync(ReadOnlyMemory<byte> pipeline, bool mayCommit, Call call, CancellationToken abort)
     {
@@ -52,7 +61,11 @@ internal sealed class RemoteDatabase
 
     public Task CreateAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Put, call), call);
 
-    public Task DeleteAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Delete, call), call);
+    public Task DeleteAsync(Call call)
+    {
+        _pool.Clear();
+        return IsThereAsync(() => ChangeAsync(HttpMethod.Delete, call), call);
+    }
 
     /// <summary>Repeats an idempotent request. False if it finds no database.</summary>
     private static async Task<bool> IsThereAsync(Func<Task> request, Call call)

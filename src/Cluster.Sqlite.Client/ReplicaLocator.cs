@@ -47,7 +47,8 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
     {
         try
         {
-            var request = new Request<Replica>(HttpMethod.Get, "", body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
+            var request = new Request<Replica>(
+                HttpMethod.Get, "", body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
             var replica = await client.SendAsync(request, new(isAsync, timeoutSeconds: 1), cancellation, node).ConfigureAwait(false);
             return replica.Position.Txid > 0 && replica.IsHere() ? replica : null;
         }

@@ -32,7 +32,7 @@ internal static class ReplicaQuery
             sqlite3_set_authorizer(connection.Handle, (strdelegate_authorizer)Authorize, null);
             sqlite3_progress_handler(
                 connection.Handle, StepsPerCheck, _ => clock.Elapsed > limit || call.Cancellation.IsCancellationRequested ? 1 : 0, null);
-            return results = Run(connection, queries, rows);
+            return results = Run(connection, queries, rows, call);
         }
         catch (Exception error) when (error is SqliteException or RowBufferException or InsufficientMemoryException)
         {
@@ -52,7 +52,7 @@ internal static class ReplicaQuery
         (action == SQLITE_FUNCTION && Statement.CounterOf(second!.ToUpperInvariant()) != Counters.None)
         || (action == SQLITE_READ && first!.StartsWith("pragma_", StringComparison.OrdinalIgnoreCase)) ? SQLITE_DENY : SQLITE_OK;
 
-    private static List<StatementResult>? Run(SqliteConnection connection, Statement[] queries, RowBuffer rows)
+    private static List<StatementResult>? Run(SqliteConnection connection, Statement[] queries, RowBuffer rows, Call call)
     {
         var results = new List<StatementResult>();
         foreach (var query in queries)
@@ -68,6 +68,7 @@ internal static class ReplicaQuery
             {
                 PackedRows.Write(row, rows);
                 if (rows.Length > ResultBytesMax) return null;
+                if (call.IsScalar) break;
             }
 
             results.Add(new(columns, PackedRows.Read(rows, start, rows.Length, columns.Length), Changes: null, rows, IsLocal: true));

@@ -80,7 +80,7 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
 
     public override Type GetFieldType(int ordinal) => Peek(ordinal) is not DBNull and var value
         ? _seenTypes[ordinal] = value.GetType()
-        : _seenTypes.GetValueOrDefault(ordinal) ?? Affinity(ordinal);
+        : _seenTypes.GetValueOrDefault(ordinal) ?? SchemaTable.AffinityOf(GetDataTypeName(ordinal));
 
     public override object GetValue(int ordinal) => Plain(At(Row, ordinal));
 
@@ -136,21 +136,9 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
     public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
         CopyPart(ConvertOnce<string>(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
 
-    /// <summary>Names and types. With keys, a DataTable would merge or refuse the rows of a join.</summary>
-    public override DataTable GetSchemaTable()
-    {
-        var table = new DataTable("SchemaTable");
-        table.Columns.Add(SchemaTableColumn.ColumnName, typeof(string));
-        table.Columns.Add(SchemaTableColumn.ColumnOrdinal, typeof(int));
-        table.Columns.Add(SchemaTableColumn.ColumnSize, typeof(int));
-        table.Columns.Add(SchemaTableColumn.DataType, typeof(Type));
-        table.Columns.Add("DataTypeName", typeof(string));
-        table.Columns.Add(SchemaTableColumn.AllowDBNull, typeof(bool));
-        for (int i = 0; i < Set.Columns.Length; i++) table.Rows.Add(GetName(i), i, -1, CommonType(i), GetDataTypeName(i), true);
-        return table;
-    }
+    public override DataTable GetSchemaTable() => new SchemaTable(Set, connection).Build(GetDataTypeName);
 
-    private static object Plain(object value) => value is RawText raw ? raw.Text : value;
+    public static object Plain(object value) => value is RawText raw ? raw.Text : value;
 
     private static T At<T>(T[] items, int ordinal) =>
         (uint)ordinal < items.Length ? items[ordinal] : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "No such column.");
@@ -175,45 +163,4 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
 
     /// <summary>Before the first Read, types are those of the first row.</summary>
     private object Peek(int ordinal) => (_rows is null ? First : _row) is { } row ? Plain(At(row, ordinal)) : DBNull.Value;
-
-    /// <summary>A DataTable converts each value to this type. A NUMERIC column has 10.00 as an integer, and 10.75 as a real.</summary>
-    private Type CommonType(int ordinal)
-    {
-        const long exactMax = 1L << 53;
-        var values = Set.Rows.Select(row => Plain(row[ordinal])).Where(value => value is not DBNull);
-        return values.Select(value => value.GetType()).Distinct().ToArray() switch
-        {
-            [] => TypeInTable(Set.Columns[ordinal]) ?? Affinity(ordinal),
-            [var only] => only,
-            _ => values.All(value => value is double or (>= -exactMax and <= exactMax)) ? typeof(double) : typeof(object),
-        };
-    }
-
-    /// <summary>The most frequent one, which Microsoft.Data.Sqlite reports.</summary>
-    private Type? TypeInTable(Column column)
-    {
-        if (column is not { Table: { } table, Origin: { } origin } || connection.State != ConnectionState.Open) return null;
-        string name = SqlText.Quote(origin);
-        string sql = $"SELECT {name} FROM {SqlText.Quote(table)} WHERE {name} NOTNULL GROUP BY typeof({name}) ORDER BY count() DESC";
-        try
-        {
-            var found = connection.RunAsync(sql + " LIMIT 1", isAsync: false).GetAwaiter().GetResult()[0].Rows;
-            return found.Select(row => Plain(row[0]).GetType()).FirstOrDefault();
-        }
-        catch (ClusterSqliteException error) when (error.SqliteErrorCode == SQLitePCL.raw.SQLITE_ERROR)
-        {
-            return null; // A later statement has dropped the table.
-        }
-    }
-
-    private Type Affinity(int ordinal)
-    {
-        string declared = GetDataTypeName(ordinal).ToUpperInvariant();
-        bool Has(params string[] parts) => parts.Any(declared.Contains);
-        return Has("INT") ? typeof(long)
-            : Has("CHAR", "CLOB", "TEXT") ? typeof(string)
-            : Has("BLOB") ? typeof(byte[])
-            : Has("REAL", "FLOA", "DOUB") ? typeof(double)
-            : typeof(string);
-    }
 }

@@ -75,11 +75,18 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     public void SetForeignKeys(bool isOn) => _ = InTurnAsync(() =>
         _state.Ran(_unsent = SqlText.Split(isOn ? "PRAGMA foreign_keys = 1" : "PRAGMA foreign_keys = 0"), isInTransaction: null));
 
-    public void Dispose()
+    /// <summary>As on a file, the longer of a command's timeout and busy_timeout holds.</summary>
+    public int Timeout(int seconds) => seconds == 0 ? 0 : Math.Max(seconds, _state.BusySeconds);
+
+    /// <summary>Ends a transaction and temporary objects, and returns the rest to the pool.</summary>
+    public void Dispose() => _ = InTurnAsync(() =>
     {
-        _keepAlive?.Dispose();
-        _ = InTurnAsync(() => Abandon(pending: null));
-    }
+        Interlocked.Exchange(ref _keepAlive, null)?.Dispose();
+        if (_baton is not null && !_isResting) Abandon(pending: null);
+        _state.EndTransaction();
+        _state.AcceptLoss();
+        database.Return(this);
+    });
 
     // The reference is weak, so that a connection that the application has dropped stops holding the write lock.
     private static void KeepAlive(object? reference)
@@ -139,7 +146,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys);
 
         // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.
-        var abort = onlyReads || !call.IsAsync ? call.Cancellation : CancellationToken.None;
+        bool mayKeepLock = IsInTransaction || Array.Exists(statements, statement => statement.Verb is "BEGIN" or "SAVEPOINT");
+        var abort = !mayKeepLock || !call.IsAsync ? call.Cancellation : CancellationToken.None;
         var pending = database.SendAsync(pipeline, _state.MayCommit(statements), call, abort);
         PipelineReply reply;
         try
@@ -165,6 +173,10 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
         if (_baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
         if (_baton is null || reply.Results.Count < settings.Length) Abandon(pending: null); // I3
+
+        // A writer of 0.3.0 refuses some settings. The application gets that error once.
+        if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_AUTH } && settings.ElementAtOrDefault(reply.Results.Count) is { } bad)
+            _state.Forget(bad);
         if (results.Count == statements.Length) return results;
         throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
             ? error

@@ -23,6 +23,9 @@ internal sealed class SessionState
     /// <summary>A new stream starts with these.</summary>
     public IEnumerable<Statement> Settings => _settings.Values;
 
+    public int BusySeconds =>
+        int.TryParse(_settings.GetValueOrDefault("BUSY_TIMEOUT")?.Pragma?.Value, out int millis) ? (int)Math.Ceiling(millis / 1000.0) : 0;
+
     /// <summary>Any other connection would answer a query alike.</summary>
     public bool IsPlain => !IsInTransaction && !HasTemporary && !Settings.Any(setting => setting.ChangesQueries);
 
@@ -51,12 +54,12 @@ internal sealed class SessionState
         }
 
         if (_hasLostTemporary)
-            throw Loss("The connection's temporary objects or data_version were lost by a failover or a timeout. Close it and open it.");
+            throw Loss("A failover, timeout or cancellation has ended the connection's temporary objects or data_version. Reopen it.");
         var lost = _lostCounters;
         foreach (var statement in statements)
         {
             if ((statement.Uses & lost) != Counters.None)
-                throw Loss("last_insert_rowid() and the counts of changes were lost by a failover or a timeout. Use RETURNING.");
+                throw Loss("last_insert_rowid() and the counts of changes were lost with their stream. Ask in the writing command.");
             lost &= ~statement.Sets;
         }
     }
@@ -81,6 +84,8 @@ internal sealed class SessionState
         if (isInTransaction == false) EndTransaction();
     }
 
+    public void Forget(Statement setting) => _settings.Remove(setting.Pragma!.Value.Name);
+
     public void LoseStream() => (IsTransactionLost, _hasLostTemporary, _lostCounters) = (IsInTransaction, HasTemporary, _counters);
 
     public void EndTransaction() => IsInTransaction = IsTransactionLost = _wasBegun = _wasClosedAfterLoss = false;
@@ -89,7 +94,11 @@ internal sealed class SessionState
     public void Close()
     {
         _wasClosedAfterLoss = IsTransactionLost;
-        if (!_wasLossReported) return;
+        if (_wasLossReported) AcceptLoss();
+    }
+
+    public void AcceptLoss()
+    {
         if (_hasLostTemporary) HasTemporary = _hasLostTemporary = false;
         (_lostCounters, _wasLossReported) = (_lostCounters & ~Counters.Total, false);
     }

@@ -66,7 +66,7 @@ internal sealed class RandomCalls(int seed)
         {
             string keys = seed % 3 == 0 ? $";Foreign Keys={seed % 2 == 0}" : "";
             using var file = new SqliteConnection($"Data Source={Path.Combine(args[1], $"{seed}.db")}{keys}");
-            using var cluster = new ClusterSqliteConnection(args[0] + keys);
+            using var cluster = new ClusterSqliteConnection($"{args[0]}{keys};Pooling=false");
             using (var other = TestNode.Open(args[0])) other.Execute(Schema + "PRAGMA user_version = 0");
             file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF;" + Schema);
             if (new RandomCalls(seed).FindDifference(file, cluster) is not { } calls) continue;

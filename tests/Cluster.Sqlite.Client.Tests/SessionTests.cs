@@ -45,13 +45,24 @@ public sealed class SessionTests(TestNode node, ITestOutputHelper output)
         Assert.Equal((1, 0, 0), other.QuerySingle<(int, int, int)>(query));
     }
 
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData(";Pooling=false", 1)]
+    [InlineData(";Foreign Keys=true", 1)]
+    public void The_pool_hands_on_pragmas_but_no_transaction_or_temporary_table(string setting, int keys)
+    {
+        using (var first = TestNode.Open(_database + setting)) first.Execute("PRAGMA foreign_keys = 0; CREATE TEMP TABLE s(v); BEGIN");
+        using var next = TestNode.Open(_database + setting);
+        Assert.Equal(keys, next.ExecuteScalar<int>("CREATE TEMP TABLE s(v); BEGIN; PRAGMA foreign_keys"));
+    }
+
     [Fact]
     public void A_reader_blocks_no_writer_and_a_writer_gives_others_the_error_of_a_locked_file()
     {
         using ClusterSqliteConnection reader = TestNode.Open(_database), writer = TestNode.Open(_database);
         writer.Execute("CREATE TABLE t AS SELECT 1 AS v");
         using (reader.BeginTransaction(IsolationLevel.ReadUncommitted))
-        using (reader.ExecuteReader("SELECT * FROM t"))
+        using (reader.ExecuteReader("CREATE TEMP TABLE s AS SELECT * FROM t; SELECT * FROM s"))
             writer.Execute("BEGIN; UPDATE t SET v = 2");
         var error = Assert.Throws<ClusterSqliteException>(() => reader.Execute("DELETE FROM t", commandTimeout: 1));
         Assert.Equal(("SQLite Error 5: 'database is locked'.", false), (error.Message, error.IsOutcomeUnknown));

@@ -123,6 +123,24 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void A_DataTable_is_refreshed_by_its_key_and_keeps_all_rows_of_a_join()
+    {
+        static int Load(DbConnection db, params string[] queries)
+        {
+            using var table = new DataTable();
+            foreach (string sql in queries) table.Load(db.ExecuteReader(sql));
+            return table.Rows.Count;
+        }
+
+        Alike(db => db.Execute("CREATE TABLE t(id INTEGER NOT NULL PRIMARY KEY); INSERT INTO t VALUES(1), (2)"));
+        Alike(db => Load(db, "SELECT * FROM t", "SELECT * FROM t"));
+        Assert.Equal(4, Load(_cluster, "SELECT t.* FROM t, t u"));
+    }
+
+    [Fact]
+    public void A_scalar_computes_only_its_first_row() => Alike(db => db.ExecuteScalar("SELECT json(column1) FROM (VALUES('1'), ('{'))"));
+
+    [Fact]
     public void Text_that_is_not_UTF8_keeps_its_bytes() => Alike(db =>
     {
         using var reader = (DbDataReader)db.ExecuteReader("SELECT x'8950' || x'ffd8' AS v");

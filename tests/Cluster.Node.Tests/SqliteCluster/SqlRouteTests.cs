@@ -65,6 +65,7 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
             "step_begin step_end step_error step_begin row step_end",
             string.Join(' ', lines[1..].Select(line => line.GetProperty("type"))));
         Assert.Equal(2067, lines[3].GetProperty("error").GetProperty("extended_code").GetInt32());
+        Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(first.Baton(), "COMMIT"))).Summary());
         Assert.Equal("", (await PostAsync(Body(lines[0].Baton(), "COMMIT", Close))).Summary());
         Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(lines[0].Baton(), "COMMIT"))).Summary());
     }

@@ -42,7 +42,7 @@ internal sealed class ConfigOptions
         bool isUrl = ReplicaOptions.IsUrl(databaseOrUrl) && !databaseOrUrl.StartsWith("sqlite", StringComparison.Ordinal);
         if (isUrl || Directory.Exists(databaseOrUrl)) return (null, ReplicaAt(parsed, databaseOrUrl));
         if (PathOf(parsed) is null && !File.Exists(databaseOrUrl))
-            throw new SettingsException($"{databaseOrUrl}: no such folder or file. For a database that is lost, add -config FILE");
+            throw new SettingsException($"{databaseOrUrl}: no such folder or file, and no -config FILE lists it");
         var database = Load(parsed).Find(databaseOrUrl);
         return (database.Path, database.Replica);
     }

@@ -47,6 +47,10 @@ internal static class FileVerbs
                 await target.RunAsync(copy, (done, total) => progress.Show("import", done, total), cancellation).ConfigureAwait(false);
                 return $"imported {name} into {parsed.GetValue(url)}";
             }
+            catch (IOException e) when (e.Message.Contains("no such collation", StringComparison.Ordinal))
+            {
+                throw new IOException($"{e.Message}. The cluster has BINARY, NOCASE and RTRIM; rebuild the tables and indexes with those");
+            }
             finally
             {
                 folder.Delete(recursive: true);

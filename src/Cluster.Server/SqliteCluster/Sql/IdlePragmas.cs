@@ -33,6 +33,8 @@ internal static class IdlePragmas
             ("locking_mode", _) => "SELECT 'normal' AS locking_mode",
             ("wal_checkpoint", _) => "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed",
             ("page_size" or "auto_vacuum" or "cache_spill", not null) => "",
+            ("writable_schema" or "legacy_file_format", not null) when Parse(value) == 0 => "",
+            ("short_column_names", not null) when Parse(value) == 1 => "",
             ("encoding", not null) when value.ToLowerInvariant() is "utf-8" or "utf8" => "",
             _ => null,
         };

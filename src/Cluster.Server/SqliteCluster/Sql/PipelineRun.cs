@@ -128,7 +128,8 @@ internal sealed class PipelineRun(
             using var statement = Prepare(text, isOnly);
             statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
             writes = statement.Writes;
-            if (writes && !hadTurn) await TakeTurnAsync().ConfigureAwait(false);
+            if (writes) CheckRight();
+            if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
             StatementResult? result = null;
             bool TryRun() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
             await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
@@ -200,7 +201,6 @@ internal sealed class PipelineRun(
 
     private async ValueTask TakeTurnAsync()
     {
-        CheckRight();
         bool hasTurn = await stream.TryTakeTurnAsync(Wait, cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
         if (!hasTurn) throw Busy();

@@ -38,7 +38,7 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
         }
 
         // A client reads the JSON of a pipeline as a whole.
-        if (call.MayBeLarge && (isPacked || call.IsCursor)) Check(Rows.Length, limits.ResultBytes, "result-bytes");
+        if (call.MayBeLarge && !limits.IsLowered && (isPacked || call.IsCursor)) Check(Rows.Length, limits.ResultBytes, "result-bytes");
         else Check(Bytes + Rows.Length, limits.ReplyBytes, "reply-bytes");
     }
 

@@ -130,7 +130,7 @@ internal sealed class SqlConnection : IDisposable
                 if (sqlite3_prepare_v2(_db, answer, out handle) != SQLITE_OK) throw Error();
             }
 
-            return new SqlStatement(handle, keyword) { Pragma = _authorizer.Pragma?.Name };
+            return new SqlStatement(handle, keyword) { Pragma = _authorizer.Pragma?.Name, IsTemporary = _authorizer.IsTemporary == true };
         }
         catch
         {
@@ -212,10 +212,11 @@ internal sealed class SqlConnection : IDisposable
                 return null;
             }
 
-            for (; code == SQLITE_ROW; code = sqlite3_step(statement.Handle))
+            bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
+            for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
                 if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);
             _counters.Follow(statement.ChangesRows);
-            if ((Watch.End() is not null && statement.IsUndoable) || code != SQLITE_DONE) throw Error();
+            if ((Watch.End() is not null && statement.IsUndoable) || code is not (SQLITE_DONE or SQLITE_OK)) throw Error();
             if (statement.WasPreparedAgain) columns = statement.Columns(null);
             long? rowid = statement.ChangesRows ? sqlite3_last_insert_rowid(_db) : null;
             return new(columns, new(start, budget.Rows.Length), rowid is null ? 0 : sqlite3_changes(_db), rowid, statement.IsReadOnly);

@@ -30,6 +30,8 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
     private readonly string _name = context.RouteValue("database");
     private readonly CancellationToken _aborted = context.RequestAborted;
 
+    private bool MayBeLarge => resp.Topology.Level >= FeatureLevels.ClusterState;
+
     public static Task RefuseAsync(HttpContext context, SqlCallException e) => context.ReplyAsync(
         e.Status, JsonSerializer.SerializeToUtf8Bytes(new { message = e.Message, code = e.Code, error = e.Message }), JsonType);
 
@@ -68,11 +70,11 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
 
     private SqlCall CallOf(Guid id, SqlUser user, ReadOnlyMemory<byte> body) => route.StartsWith("v1", StringComparison.Ordinal)
         ? new(id, user, body, SqlCall.Pipeline2)
-        : new(id, user, body, route, MayBeLarge: resp.Topology.Level >= FeatureLevels.ClusterState);
+        : new(id, user, body, route, MayBeLarge);
 
     private async Task<ReadOnlyMemory<byte>> ReadBodyAsync()
     {
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
+        if (MayBeLarge && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
             size.MaxRequestBodySize = Math.Max(BodyBytesMin, 2L * databases.Limits.LengthMax);
         try
         {

@@ -10,7 +10,10 @@ internal sealed record SqlLimits(
     public static SqlLimits Default { get; } = Read(new SettingsReader(SettingsLoader.Reference, []));
 
     /// <summary>Of a text, blob or row.</summary>
-    public int LengthMax => Math.Max(ValueBytes, ReplyBytes);
+    public int LengthMax => IsLowered ? ReplyBytes : Math.Max(ValueBytes, ReplyBytes);
+
+    /// <summary>In 0.3.0 reply-bytes bounded all values and results. It still does for an operator who has lowered it.</summary>
+    public bool IsLowered => ReplyBytes < Default.ReplyBytes;
 
     public static SqlLimits Read(SettingsReader reader)
     {

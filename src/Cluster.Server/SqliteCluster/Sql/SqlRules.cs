@@ -36,7 +36,7 @@ internal static class SqlRules
     /// <param name="isVacuum">A VACUUM runs. It attaches a file without a name, unless it has an INTO.</param>
     public static string? Refusal(int action, string? first, string? second, bool isVacuum) => action switch
     {
-        SQLITE_ATTACH or SQLITE_DETACH when !isVacuum || first != "" => "ATTACH and VACUUM INTO are not allowed: SQL reaches no other file",
+        SQLITE_ATTACH or SQLITE_DETACH when !isVacuum || first != "" => "ATTACH and VACUUM INTO are not allowed: SQL has only one database",
         SQLITE_PRAGMA when !AllowsPragma(first!, second) => $"PRAGMA {first} is not allowed{(second is null ? "" : " with this value")}: "
             + (Is(first, "writable_schema")
                 ? "use `cluster sqlite import`, not .dump, for a database that has virtual tables"

@@ -12,6 +12,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
 
     private readonly SqlLimits _limits = database.Settings.Limits;
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
+    private readonly UsedBatons _used = new();
     private int _committing;
 
     public int Streams => _streams.Count;
@@ -27,11 +28,16 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
         bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
         var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
+        var state = pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton);
+
+        // The provider shows a baton again only if its request has changed nothing.
+        long? once = pipeline is { Baton: not null, Session: null } ? state?.Id : null;
+        if (once is { } shown && !_used.TryAdd(shown)) state = null;
         SqlStream? stream = null;
         PipelineRun? run = null;
         try
         {
-            stream = (pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton)) is { } state
+            stream = state is not null
                 ? await _streams.OpenAsync(call.User, state, ended.Token).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
             await SqlThreads.Enter();
@@ -47,6 +53,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         }
         catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException)
         {
+            if (once is { } unused && run is not { MayHaveCommitted: true }) _used.Remove(unused);
             bool hasEnded = e is OperationCanceledException || writer.IsEnding;
             int status = hasEnded ? SqlCallException.NotWriter : SqlCallException.NotCommitted;
             throw new SqlCallException(

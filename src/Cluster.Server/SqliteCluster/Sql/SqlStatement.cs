@@ -26,6 +26,9 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
 
     public string? Pragma { get; init; }
 
+    /// <summary>It writes only temporary objects.</summary>
+    public bool IsTemporary { get; init; }
+
     public bool WasPreparedAgain => sqlite3_stmt_status(handle, PreparationsCounter, 0) > 0;
 
     private bool IsExplain => sqlite3_stmt_isexplain(handle) != 0;

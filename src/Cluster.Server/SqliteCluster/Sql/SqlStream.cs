@@ -67,6 +67,7 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
     public string? TryRest()
     {
         if (IsClosed || _upload is not null || _storedLength > RestingLengthMax || !connection.TrySaveState()) return null;
+        connection.State.Id = Random.Shared.NextInt64();
         string baton = connection.State.ToBaton();
         Dispose();
         return baton;

@@ -10,7 +10,8 @@ internal sealed class SqlText
     private const int ShortChainMax = 100;
 
     /// <summary>Matches where a CTE may begin.</summary>
-    private static readonly Regex Link = new(@"\b(?>AS|MATERIALIZED)(?>[\s\uFEFF]*)(\(|--|/\*)", RegexOptions.IgnoreCase);
+    private static readonly Regex Link =
+        new(@"\b(?>AS|MATERIALIZED)(?>[\s\uFEFF(]*)(?>SELECT|VALUES|WITH|--|/\*)", RegexOptions.IgnoreCase);
 
     /// <summary>Ends with a zero byte. Without it, SQLite copies all the rest for each statement.</summary>
     private readonly byte[] _bytes;

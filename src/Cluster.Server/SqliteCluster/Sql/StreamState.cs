@@ -17,6 +17,9 @@ internal sealed class StreamState
         RespectNullableAnnotations = true,
     };
 
+    /// <summary>New in each baton.</summary>
+    public long Id { get; set; }
+
     public long Rowid { get; set; }
 
     public long Changes { get; set; }

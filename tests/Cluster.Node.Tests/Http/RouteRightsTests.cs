@@ -64,7 +64,8 @@ public sealed class RouteRightsTests
         var changing = _routes.Where(route => route.Methods is [not "GET", ..] && route.Pattern != "/api/session");
 
         // These check the right to write for each statement.
-        changing = changing.Where(route => !Regex.IsMatch(route.Pattern, "^/api/sqlite/{database}/v[23]/(pipeline|cursor)$"));
+        changing = changing.Where(
+            route => !Regex.IsMatch(route.Pattern, "^/api/sqlite/{database}/v[123]/(execute|batch|pipeline|cursor)$"));
         Assert.DoesNotContain(changing, route => route.Needs is not (Admin or Keys or Feed or WriteBucket or WriteDatabase));
     }
 

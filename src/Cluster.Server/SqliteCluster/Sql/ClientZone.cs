@@ -6,15 +6,13 @@ namespace Cluster.Node.SqliteCluster;
 
 /// <summary>
 /// Makes 'localtime' and 'utc' use the client's zone, also in triggers, views and defaults. SQLite's only hook for that is a test control
-/// for the whole process. So it is set only once a client has another zone, and other threads still get the system's answer.
+/// for the whole process. So it is set only once a client has another zone, and other threads still get the process's own.
 /// </summary>
 internal static unsafe class ClientZone
 {
     private const int LocalTimeControl = 18, UseHook = 2;
 
     private static readonly Lazy<bool> IsHooked = new(Hook);
-    private static readonly nint SystemTime =
-        NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "localtime_r", out nint found) ? found : 0;
 
     [ThreadStatic]
     private static byte[]? _zone;
@@ -43,7 +41,6 @@ internal static unsafe class ClientZone
     [UnmanagedCallersOnly]
     private static int LocalTime(long* second, int* tm)
     {
-        if (_zone is null && SystemTime != 0) return ((delegate* unmanaged<long*, int*, nint>)SystemTime)(second, tm) == 0 ? 1 : 0;
         var time = DateTime.UnixEpoch.AddSeconds(int.CreateSaturating(*second + ZoneTable.OffsetAt(_zone ?? ZoneTable.Local, *second)));
         (tm[0], tm[1], tm[2], tm[3], tm[4], tm[5]) = (time.Second, time.Minute, time.Hour, time.Day, time.Month - 1, time.Year - 1900);
         return 0;

@@ -23,6 +23,10 @@ var remembered = new ShardOptions
     RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
 };
 
+// The store follows the instances: above three, one that stops hands its replicas over. /health paces a deployment.
+settings["Node:LeaveOnShutdown"] ??= "true";
+settings["Node:HealthAwaitsReplicas"] ??= "true";
+builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(2));
 builder.Services.AddJournalNode(settings.GetSection("Node"));
 builder.Services.AddAkka("bank", akka => akka
     .WithReplicatedPersistence(journal: journal => journal.AddWriteEventAdapter<Tagger>("tagger", [typeof(Deposited)]))

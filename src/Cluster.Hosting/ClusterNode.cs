@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -28,11 +29,15 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lazy<Task> _life;
+    private readonly CancellationTokenSource _running = new();
+    private readonly SemaphoreSlim _oneDeparture = new(1);
+    private Departure? _departure;
     private volatile Exception? _failure;
+    private volatile bool _awaitsReplicas, _isHandedOver, _hasLeft;
 
     internal ClusterNode(ClusterOptions options, ILoggerFactory logs, string? temporaryFolder = null)
     {
-        _options = options;
+        (_options, _awaitsReplicas) = (options, options.HealthAwaitsReplicas);
         _logs = new NodeLoggerFactory(logs);
         _temporaryFolder = temporaryFolder;
         _life = new Lazy<Task>(() =>
@@ -57,6 +62,15 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     /// <summary>Null while the node serves clients.</summary>
     internal string? NotReadyBecause =>
         _failure?.Message ?? (_ended.Task.IsCompleted ? "stopped" : Host is { } host ? host.Health.NotReadyBecause : "starting");
+
+    /// <summary>Null once a deployment may go on. A later stop of another node does not count, or all would be unhealthy.</summary>
+    internal string? UnhealthyBecause =>
+        NotReadyBecause ?? Host!.Health.NotServingBecause ?? (_awaitsReplicas ? Host.Health.NotReplicatedBecause : null);
+
+    /// <summary>Gives the application's ActorSystem, for its Akka.Discovery.</summary>
+    internal Func<Akka.Actor.ActorSystem?>? Application { private get; init; }
+
+    private ILogger Log => _logs.CreateLogger("node");
 
     private NodeHost? Host => _listening.Task.IsCompleted ? _listening.Task.Result : null;
 
@@ -104,6 +118,18 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         return new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router));
     }
 
+    /// <summary>
+    /// Hands all replicas to the other nodes, leaves the cluster for good, and stops. The next node in its folder joins as a new one.
+    /// </summary>
+    /// <param name="cancellationToken">Ends the handover. The node then serves on.</param>
+    /// <exception cref="ClusterNodeException">No other node could take the replicas, or this one has stopped.</exception>
+    public async Task LeaveAsync(CancellationToken cancellationToken = default)
+    {
+        await HandOverAsync(cancellationToken).ConfigureAwait(false);
+        await DepartAsync((departure, stop) => departure.ForgetAsync(stop), cancellationToken).ConfigureAwait(false);
+        await DisposeAsync().ConfigureAwait(false);
+    }
+
     /// <summary>Hands the node's leaderships to other nodes, closes its ports and releases its data folder.</summary>
     public ValueTask DisposeAsync()
     {
@@ -130,6 +156,87 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         }
     }
 
+    /// <summary>The empty node still forwards commands. It leaves when its host stops.</summary>
+    internal Task HandOverAsync(CancellationToken cancellation) => DepartAsync(async (departure, stop) =>
+    {
+        _isHandedOver = await departure.HandOverAsync(minimum: 1, stop);
+        if (!_isHandedOver) throw new ClusterNodeException("The node stays: no other one serves, or its drain was cancelled.", null);
+    }, cancellation);
+
+    /// <summary>For the host. A node that could not leave in time stays a member.</summary>
+    internal async Task ShutDownAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            if ((_options.LeaveOnShutdown || _isHandedOver) && Host?.Ready.IsCompleted == true && !_running.IsCancellationRequested)
+                await DepartAsync(LeaveIfSpareAsync, cancellation, staysOnFailure: false).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ClusterNodeException)
+        {
+            Log.LogWarning("the node stops as a member: {Cause}. If it does not return, run `cluster drain` and `cluster forget` for it",
+                e is ClusterNodeException ? e.Message : "the host's ShutdownTimeout has passed");
+            cancellation = CancellationToken.None;
+        }
+
+        await DisposeAsync().AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private async Task LeaveIfSpareAsync(Departure departure, CancellationToken stop)
+    {
+        if (_isHandedOver || await departure.HandOverAsync(_options.MinimumNodes ?? departure.Replicas, stop))
+        {
+            await departure.ForgetAsync(stop);
+            return;
+        }
+
+        Log.LogInformation("the node stays a member, because fewer than MinimumNodes would remain");
+        await departure.StayAsync(stop);
+        await departure.AwaitOthersAsync(stop);
+    }
+
+    private async Task DepartAsync(
+        Func<Departure, CancellationToken, Task> step, CancellationToken cancellation, bool staysOnFailure = true)
+    {
+        await WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _running.Token);
+        await _oneDeparture.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            await Task.Run(() => step(_departure!, stop.Token), stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (_running.IsCancellationRequested)
+        {
+            // The cluster may end a forgotten node before the reply arrives.
+            await _ended.Task.ConfigureAwait(false);
+            if (!_hasLeft) throw new ClusterNodeException(_failure?.Message ?? "The node was stopped.", _failure);
+        }
+        catch when (staysOnFailure)
+        {
+            _isHandedOver = false;
+            _ = SettleAsync();
+            throw;
+        }
+        finally
+        {
+            _oneDeparture.Release();
+        }
+    }
+
+    /// <summary>After a start or a failed departure, the node takes replicas again.</summary>
+    private async Task SettleAsync()
+    {
+        try
+        {
+            await DepartAsync((departure, stop) => _isHandedOver ? Task.CompletedTask : departure.StayAsync(stop), default, false);
+            if (_awaitsReplicas) await WaitUntilReplicatedAsync();
+            _awaitsReplicas = false;
+        }
+        catch (Exception e)
+        {
+            if (!_running.IsCancellationRequested) Log.LogWarning("the node could not end its drain: {Cause}", e.Message);
+        }
+    }
+
     /// <summary>Also returns once the cluster has been unhealthy for longer than <paramref name="patience"/>.</summary>
     private async Task WaitForReplicasAsync(TimeSpan patience, CancellationToken cancellation)
     {
@@ -148,6 +255,27 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         if (_ended.Task.IsCompleted) throw new ClusterNodeException(_failure?.Message ?? "The node was stopped.", _failure);
     }
 
+    private async Task<(NodeHost, DepartureMark)> CreateHostAsync()
+    {
+        // Until the seed nodes are known, only a sole founder passes the checks.
+        var loaded = _options.DiscoveryService is null ? _options.Load() : _options.Load("cluster.bootstrap-expect=1");
+        var mark = new DepartureMark(loaded.Settings.DataDir);
+        string[] former = mark.Prepare();
+        DiscoveredSeeds? found = null;
+        if (_options.DiscoveryService is not null)
+        {
+            var system = Application?.Invoke() ?? throw new SettingsException("DiscoveryService needs a host with an ActorSystem");
+            found = new DiscoveredSeeds(system, _options, loaded.Settings, Log);
+            await found.StartAsync(() => Host?.Health.Shards?.HearsAll == true, Task.WhenAny(_stop.Task, _ended.Task));
+            if (found.Count == 0) throw new SettingsException($"the service {_options.DiscoveryService} has given no seed nodes");
+        }
+
+        string seeds = string.Join(',', former.Union(found ?? loaded.Settings.SeedNodes.AsEnumerable()).Select(Definition.Quote));
+        if (former.Length > 0) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]", "cluster.bootstrap-expect=0");
+        else if (found is not null) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]");
+        return (new NodeHost(loaded, TextWriter.Null, _logs) { Seeds = found }, mark);
+    }
+
     private async Task RunAsync()
     {
         // Holds for this flow of control only.
@@ -155,16 +283,30 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         try
         {
             if (_stop.Task.IsCompleted) return;
-            await using var host = new NodeHost(_options.Load(), TextWriter.Null, _logs);
+            if (_options.RelieveThreadPool) PoolRelief.Start(_ended.Task, Log);
+            var (created, mark) = await CreateHostAsync().ConfigureAwait(false);
+            await using var host = created;
             await host.StartAsync().ConfigureAwait(false);
+            _departure = new Departure(host, mark, Log);
             _listening.SetResult(host);
-            await host.RunAsync(_stop.Task).ConfigureAwait(false);
+            _ = SettleAsync();
+            var end = await Task.WhenAny(host.RunAsync(_stop.Task)).ConfigureAwait(false);
+            await _running.CancelAsync().ConfigureAwait(false);
+            _hasLeft = _departure.HasLeft;
+            if (!_hasLeft)
+            {
+                await end.ConfigureAwait(false);
+                return;
+            }
+
+            mark.Finish();
+            Log.LogInformation("the node has left the cluster; its next start joins as a new one");
         }
         catch (Exception e)
         {
             // Where the program would exit, the application continues. The start or the health check reports the failure.
             _failure = e;
-            _logs.CreateLogger("node").LogCritical(e, "the node has stopped: {Cause}", e.Message);
+            Log.LogCritical(e, "the node has stopped: {Cause}", e.Message);
         }
         finally
         {

@@ -38,8 +38,33 @@ public sealed class ClusterOptions
     /// <summary>Whether the start waits for <see cref="ClusterNode.WaitUntilReadyAsync"/>. The default is true.</summary>
     public bool WaitUntilReady { get; set; } = true;
 
-    internal LoadedSettings Load()
+    /// <summary>
+    /// Whether the node leaves the cluster for good when its host stops, provided that <see cref="MinimumNodes"/> remain.
+    /// The host's ShutdownTimeout must allow for copying its replicas.
+    /// </summary>
+    public bool LeaveOnShutdown { get; set; }
+
+    /// <summary>With no more nodes than this, a stop is taken for a restart. The default is the cluster's number of replicas.</summary>
+    public int? MinimumNodes { get; set; }
+
+    /// <summary>Whether the health check fails after a start until all shards have had all their replicas, to pace a deployment.</summary>
+    public bool HealthAwaitsReplicas { get; set; }
+
+    /// <summary>A service that the Akka.Discovery of the host's ActorSystem resolves to seed nodes.</summary>
+    public string? DiscoveryService { get; set; }
+
+    /// <summary>The name or number of their remoting port. The default is the discovered one, or else that of this node.</summary>
+    public string? DiscoveryPort { get; set; }
+
+    /// <summary>Whether to raise the minimum of the process's thread pool while all its threads are blocked.</summary>
+    public bool RelieveThreadPool { get; set; }
+
+    /// <param name="overrides">As -D takes them.</param>
+    internal LoadedSettings Load(params string[] overrides)
     {
+        if (MinimumNodes < 1) throw new SettingsException($"{nameof(MinimumNodes)}: expected at least 1, got {MinimumNodes}");
+        if (DiscoveryPort is not null && DiscoveryService is null)
+            throw new SettingsException($"{nameof(DiscoveryPort)} needs {nameof(DiscoveryService)}");
         (string Key, string? Value)[] definitions =
         [
             ("cluster.node-name", Text(NodeName)),
@@ -55,7 +80,7 @@ public sealed class ClusterOptions
             ("akka.coordinated-shutdown.run-by-clr-shutdown-hook", "off"),
         ];
         var given = definitions.Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}");
-        return SettingsLoader.Load([.. ConfigFiles], [.. given], dataDir: null);
+        return SettingsLoader.Load([.. ConfigFiles], [.. given, .. overrides], dataDir: null);
     }
 
     private static string? Text(string? text) => text is null ? null : Definition.Quote(text);

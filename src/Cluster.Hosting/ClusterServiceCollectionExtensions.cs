@@ -20,7 +20,10 @@ public static class ClusterServiceCollectionExtensions
         if (services.Any(service => service.ServiceType == typeof(ClusterNode))) return services;
         services.AddLogging();
         services.AddSingleton(provider =>
-            new ClusterNode(provider.GetRequiredService<IOptions<ClusterOptions>>().Value, provider.GetRequiredService<ILoggerFactory>()));
+            new ClusterNode(provider.GetRequiredService<IOptions<ClusterOptions>>().Value, provider.GetRequiredService<ILoggerFactory>())
+            {
+                Application = provider.GetService<Akka.Actor.ActorSystem>,
+            });
         services.AddHostedService<NodeService>();
         services.AddHealthChecks().AddCheck<NodeCheck>("cluster", tags: ["ready"]);
         return services;
@@ -30,13 +33,13 @@ public static class ClusterServiceCollectionExtensions
     {
         public Task StartAsync(CancellationToken cancellationToken) => node.LaunchAsync(awaitsReplicas: false, cancellationToken);
 
-        public Task StopAsync(CancellationToken cancellationToken) => node.DisposeAsync().AsTask().WaitAsync(cancellationToken);
+        public Task StopAsync(CancellationToken cancellationToken) => node.ShutDownAsync(cancellationToken);
     }
 
     private sealed class NodeCheck(ClusterNode node) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-            Task.FromResult(node.NotReadyBecause is { } cause
+            Task.FromResult(node.UnhealthyBecause is { } cause
                 ? new HealthCheckResult(context.Registration.FailureStatus, cause)
                 : HealthCheckResult.Healthy());
     }

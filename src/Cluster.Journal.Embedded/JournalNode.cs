@@ -1,6 +1,7 @@
 using Cluster.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Akka.Persistence.Replicated;
 
@@ -9,10 +10,7 @@ public static class JournalNode
 {
     /// <summary>Runs a node while the host runs. <see cref="ReplicatedPersistence.WithReplicatedPersistence"/> finds it.</summary>
     /// <param name="services">They must not have Akka yet, so that the node starts before the actors and stops after them.</param>
-    /// <param name="configuration">
-    /// A section with the options of an embedded node: NodeName, DataDirectory, Port, HttpPort, RemotingPort, SeedNodes, BootstrapExpect,
-    /// ConfigFiles, Settings and WaitUntilReady. Any other key is an error.
-    /// </param>
+    /// <param name="configuration">A section with the options of an embedded node, such as NodeName. Any other key is an error.</param>
     public static IServiceCollection AddJournalNode(this IServiceCollection services, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
@@ -25,5 +23,18 @@ public static class JournalNode
             await node.WaitUntilReadyAsync(cancellation).ConfigureAwait(false);
             return node.Endpoint;
         });
+    }
+
+    /// <summary>
+    /// Ends this instance for good. Its node hands all replicas over while the actors go on. Then the application is told to stop, and
+    /// the node leaves its cluster after the actors have stopped. It throws if no other node could take the replicas.
+    /// </summary>
+    /// <param name="host">A running host with <see cref="AddJournalNode"/>.</param>
+    /// <param name="cancellationToken">Ends the handover. The instance then serves on.</param>
+    public static async Task LeaveJournalAsync(this IHost host, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(host);
+        await host.Services.GetRequiredService<ClusterNode>().HandOverAsync(cancellationToken).ConfigureAwait(false);
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
     }
 }

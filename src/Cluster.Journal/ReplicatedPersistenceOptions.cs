@@ -27,6 +27,14 @@ public sealed class ReplicatedPersistenceOptions
     /// <summary>How long a command is repeated before it fails. The default is 24 s.</summary>
     public TimeSpan? Timeout { get; set; }
 
+    /// <summary>
+    /// The last part of the plugin ids. The default is "replicated". Another one adds a journal of its own, by default under that name.
+    /// </summary>
+    public string PluginIdentifier { get; set; } = ReplicatedPersistence.UsualIdentifier;
+
+    /// <summary>Whether actors use these plugins unless they name others. By default only those of "replicated" are used so.</summary>
+    public bool? IsDefaultPlugin { get; set; }
+
     /// <summary>Takes the options from a section. A missing section, an unknown key or a value of the wrong shape is an error.</summary>
     public void Bind(IConfigurationSection section)
     {
@@ -46,7 +54,10 @@ public sealed class ReplicatedPersistenceOptions
             ("timeout", Timeout is { } timeout ? $"{(long)timeout.TotalMilliseconds}ms" : null),
         ];
         var given = settings.Where(one => one.Value is not null);
-        return string.Join('\n', given.Select(one => $"{StoreSettings.Path}.{one.Key} = {one.Value}"));
+        string[] sections = PluginIdentifier == ReplicatedPersistence.UsualIdentifier
+            ? [StoreSettings.Path]
+            : [$"akka.persistence.journal.{PluginIdentifier}", $"akka.persistence.snapshot-store.{PluginIdentifier}"];
+        return string.Join('\n', sections.SelectMany(section => given.Select(one => $"{section}.{one.Key} = {one.Value}")));
     }
 
     private static string? Quote(string? text) => text is null ? null : $"\"{text.Replace(@"\", @"\\").Replace("\"", "\\\"")}\"";

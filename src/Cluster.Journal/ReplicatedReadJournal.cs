@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -18,15 +19,26 @@ public sealed class ReplicatedReadJournal :
     /// <summary>The plugin id for <see cref="PersistenceQuery.ReadJournalFor{TJournal}(string)"/>.</summary>
     public const string Identifier = "akka.persistence.query.journal.replicated";
 
-    private readonly Store _store;
+    private readonly PluginSection _section;
     private readonly PayloadCodec _codec;
     private readonly EventAdapters _adapters;
 
-    internal ReplicatedReadJournal(ExtendedActorSystem system)
+    internal ReplicatedReadJournal(ExtendedActorSystem system, Config config)
     {
-        (_store, _codec) = (Store.Of(system), new PayloadCodec(system));
-        _adapters = Persistence.Instance.Apply(system).AdaptersFor(ReplicatedPersistence.JournalId);
+        string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
+        var journal = system.Settings.Config.GetConfig(path);
+        if (journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) != true)
+            throw new ConfigurationException($"write-plugin: {path} is not the section of a replicated journal");
+        PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin"]);
+        (_section, _codec) = (new PluginSection(system, path, config.WithFallback(journal)), new PayloadCodec(system));
+        _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);
     }
+
+    /// <summary>
+    /// Where a projection goes on after `cluster journal migrate`, if it had reached that offset of Akka.Persistence.Sql.
+    /// An offset of the replicated journal stays as it is, so every stored one may pass here.
+    /// </summary>
+    public static Sequence FromSqlOffset(long offset) => new(offset is > 0 and <= Feed.OrderingMax ? Feed.OffsetAfter(offset) : offset);
 
     /// <summary>Each id that has ever had an event, once, and then the new ones.</summary>
     public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
@@ -61,7 +73,7 @@ public sealed class ReplicatedReadJournal :
         Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
 
     private Source<string, NotUsed> Ids(bool isLive) =>
-        Stream<string>(() => new Feed(_store, SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+        Stream<string>(() => ReadFeedAsync(SeriesNames.Ids, 0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
 
     private Source<EventEnvelope, NotUsed> Indexed(string series, Offset? offset, bool isLive)
     {
@@ -71,18 +83,26 @@ public sealed class ReplicatedReadJournal :
             Sequence sequence => Math.Max(0, sequence.Value),
             _ => throw new ArgumentException($"The offset must be a Sequence or NoOffset, not a {offset.GetType().Name}.", nameof(offset)),
         };
-        return Stream(() => new Feed(_store, series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
+        return Stream(() => ReadFeedAsync(series, after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
     }
 
     private Source<EventEnvelope, NotUsed> ById(string id, long first, long last, bool isLive) =>
         Stream(() => ReadByIdAsync(id, Math.Max(first, 1), last, isLive), entry => Unpack(entry.Number, id, entry));
 
+    private async IAsyncEnumerable<List<Entry>> ReadFeedAsync(
+        string series, long after, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
+    {
+        var feed = new Feed(await _section.StoreAsync().ConfigureAwait(false), series);
+        await foreach (var page in feed.ReadAsync(after, isLive, stop).ConfigureAwait(false)) yield return page;
+    }
+
     private async IAsyncEnumerable<List<Entry>> ReadByIdAsync(
         string id, long first, long last, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
     {
-        using var life = new Lifetime(_store.Life, stop);
-        var (partition, series) = (_store.PartitionOf(id), SeriesNames.Events(id));
-        var watch = new SeriesWatch(_store, series, [partition], life.Token);
+        var store = await _section.StoreAsync().ConfigureAwait(false);
+        using var life = new Lifetime(store.Life, stop);
+        var (partition, series) = (store.PartitionOf(id), SeriesNames.Events(id));
+        var watch = new SeriesWatch(store, series, [partition], life.Token);
         for (var next = partition.HighestAsync(id); ; next = watch.WaitAsync(first - 1))
         {
             long highest = await next.ConfigureAwait(false);
@@ -98,7 +118,7 @@ public sealed class ReplicatedReadJournal :
         if (StoredEvent.Read(entry) is not { IsGap: false } stored) return [];
         object payload = _codec.Read(stored.Payload);
         object[] events = [.. _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events];
-        long offset = Feed.OffsetOf(stored.Time, _store.PartitionOf(id));
+        long offset = Feed.OffsetOf(stored.Time, Store.NumberOf(id));
         return [.. events.Select((one, i) =>
             new EventEnvelope(new Sequence(i == events.Length - 1 ? offset : offset - 1), id, number, one, stored.Timestamp, stored.Tags))];
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -23,6 +24,8 @@ public class DurableJournal : AsyncWriteJournal
     private readonly PluginSettings _settings;
     private readonly PluginLog _log;
     private readonly PayloadCodec _codec;
+    private readonly PersistenceExtension _plugins = Akka.Persistence.Persistence.Instance.Apply(Context.System);
+    private readonly string _pluginId = Context.Self.Path.Name;
 
     public DurableJournal(Config config)
     {
@@ -108,8 +111,11 @@ public class DurableJournal : AsyncWriteJournal
         };
     }
 
+    private bool IsAdapted(JsonElement json, string manifest) =>
+        !_plugins.AdaptersFor(_pluginId).Get<JsonElement>().FromJournal(json, manifest).Events.Any(one => one is JsonElement);
+
     private Persistent Represent(string persistenceId, EntryContent content) => new(
-        _codec.ReadEvent(content.Serializer, content.PayloadManifest, content.Payload),
+        _codec.ReadEvent(content.Serializer, content.PayloadManifest, content.Payload, json => IsAdapted(json, content.Manifest)),
         content.SequenceNr,
         persistenceId,
         content.Manifest,

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
@@ -24,9 +25,17 @@ internal sealed class PayloadCodec(ExtendedActorSystem system, string defaultSer
         return system.Serialization.Deserialize(bytes.ToArray(), serializer, manifest);
     }
 
-    /// <summary>Earlier releases stored a tagged event inside its wrapper.</summary>
-    public object ReadEvent(int serializer, string manifest, ReadOnlyMemory<byte> bytes)
+    /// <summary>Earlier releases stored a tagged event inside its wrapper. Plain JSON has lost the event's type there.</summary>
+    /// <param name="isAdapted">Whether a read adapter gives such an event its type.</param>
+    public object ReadEvent(int serializer, string manifest, ReadOnlyMemory<byte> bytes, Func<JsonElement, bool> isAdapted)
     {
+        if (PlainJsonPayloads.Matches(serializer, manifest) && Type.GetType(manifest) == typeof(Tagged))
+        {
+            var untyped = JsonElement.Parse(bytes.Span).GetProperty(nameof(Tagged.Payload));
+            return isAdapted(untyped) ? untyped : throw new InvalidDataException("A tagged event was stored as JSON without the name of "
+                + "its type. Bind a read adapter to \"System.Text.Json.JsonElement, System.Text.Json\" that returns the event.");
+        }
+
         object stored = Read(serializer, manifest, bytes);
         if (stored is not Tagged tagged) return stored;
         if (tagged.Payload is { } payload) return payload;

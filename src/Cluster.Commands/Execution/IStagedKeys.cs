@@ -88,6 +88,14 @@ public interface IStagedKeys
 
     ulong RandomCursor();
 
+    /// <summary>Like <see cref="ScanKeys"/>, for committed system keys that take at most that many bytes with their values.</summary>
+    internal ulong ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => throw new NotSupportedException("it needs a shard");
+
+    /// <summary>The command has caught an interruption, and does without the value.</summary>
+    internal void DismissInterruption()
+    {
+    }
+
     /// <summary>Where uses are not tracked, every key is new.</summary>
     internal KeyHeat HeatOf(ReadOnlySpan<byte> key) => KeyHeat.New;
 

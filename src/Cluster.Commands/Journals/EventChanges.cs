@@ -12,7 +12,7 @@ internal ref struct EventChanges(Keyspace keys)
     /// <summary>Replies with the indexes of the stale writes, and then the partition's time.</summary>
     public static void Append(ref CommandCall call)
     {
-        var clock = new PartitionClock(call.Keys);
+        var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
         long floor = Math.Max(call.Time(2), call.Keys.Staged.TimeOfDay);
         var changes = new EventChanges(call.Keys) { _time = Math.Max(floor, clock.Read(call[1])) };
         int mark = call.BeginArray(), stale = 0;
@@ -31,11 +31,69 @@ internal ref struct EventChanges(Keyspace keys)
     }
 
     /// <summary>Deletes some of the oldest events. Replies with the number through which none is left.</summary>
-    public static void Delete(ref CommandCall call)
+    public static void Delete(ref CommandCall call) => Delete(ref call, hidesRest: false);
+
+    /// <summary>C85: the same, and no read returns the others any more.</summary>
+    public static void Trim(ref CommandCall call) => Delete(ref call, hidesRest: true);
+
+    /// <summary>C87: adds or replaces events in any order. One without a body only uses up its number.</summary>
+    public static void Import(ref CommandCall call)
+    {
+        var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
+        var changes = new EventChanges(call.Keys) { _time = clock.Read(call[1]) };
+        for (int at = 3; at < call.Count;) changes.ImportOne(ref call, ref at);
+        changes.Save();
+        clock.Write(call[1], changes._time);
+        call.Reply.Ok();
+    }
+
+    /// <summary>Removes an id's highest number, and its entry in the list of ids.</summary>
+    public static void Forget(ref CommandCall call)
     {
         var changes = new EventChanges(call.Keys);
-        call.Reply.Integer(changes.DeleteSome(call[1], call[2], call.Number(3)));
+        changes._events.Open(call[1], JournalKeys.Events, call[2]);
+        changes._events.Read(0, long.MaxValue, changes._found, bytes: 1);
+        if (changes._found.Length > 0) throw new CommandLimitException("ERR the persistence id has events");
+        changes._ids.Open(call[1], JournalKeys.Ids);
+        call.Reply.Ok();
+        if (!changes._ids.TryFind(call.Number(3), changes._found, out var id) || !id.SequenceEqual(call[2])) return;
+        changes._ids.Remove(call.Number(3));
         changes.Save();
+        call.Keys.Staged.Delete(JournalKeys.Of(call[1], JournalKeys.Events, call[2], call.Keys.Scratch));
+    }
+
+    private static void Delete(ref CommandCall call, bool hidesRest)
+    {
+        var changes = new EventChanges(call.Keys);
+        var mark = new StoredNumber(call.Keys, JournalKeys.Deletion);
+        long through = changes.DeleteSome(call[1], call[2], call.Number(3)), hidden = mark.Read(call[1], call[2]);
+        long end = hidesRest ? Math.Max(hidden, Math.Min(call.Number(3), changes._events.Last)) : hidden;
+        if (end <= through) end = 0;
+        if (end != hidden) mark.Write(call[1], end, call[2]);
+        changes.Save();
+        call.Reply.Integer(through);
+    }
+
+    private void ImportOne(scoped ref CommandCall call, scoped ref int at)
+    {
+        var id = call[at++];
+        long time = call.Time(at++), number = call.Number(at, least: 1, most: long.MaxValue - 1);
+        TakeValue(ref call, ref at, time);
+        _events.Open(call[1], JournalKeys.Events, id);
+        _time = Math.Max(_time, time);
+        if (_events.Last == 0) AddId(call[1], id);
+        if (number <= _events.Last && _events.TryFind(number, _found, out var old)) Index(call[1], old, pointer: default);
+        if (call[at - 1].IsEmpty)
+        {
+            _events.Set(number, default);
+            _events.Remove(number);
+            return;
+        }
+
+        _all.Open(call[1], JournalKeys.All);
+        if (time <= _all.Last && _all.TryFind(time, _found, out _))
+            throw new CommandLimitException("ERR another event had this place in the order: drop the journal, and migrate again");
+        Store(call[1], id, number);
     }
 
     /// <summary>C41: a write is new, or is stored already byte for byte, or is stale.</summary>
@@ -47,37 +105,43 @@ internal ref struct EventChanges(Keyspace keys)
         long count = call.Number(at++, least: 1), number = 0;
         _events.Open(call[1], JournalKeys.Events, id);
         bool isNew = mustFollow ? call.Number(at) == _events.Last + 1 : call.Number(at) > _events.Last, isStored = true;
-        if (isNew && _events.Last == 0)
-        {
-            _ids.Open(call[1], JournalKeys.Ids);
-            _ids.Set(++_time, id);
-        }
-
+        if (isNew && _events.Last == 0) AddId(call[1], id);
         for (; count > 0; count--)
         {
             number = call.Number(at, least: number + 1, most: long.MaxValue - 1);
-            int tags = (int)call.Number(at + 1, most: call.Count - at - 3), firstTag = at + 2;
-            var body = call[firstTag + tags];
-            at = firstTag + tags + 1;
-            _value.Clear();
-            _value.AppendVarint(++_time);
-            _value.AppendVarint(tags);
-            for (int i = 0; i < tags; i++) _value.AppendSized(call[firstTag + i]);
-            _value.Append(body);
-            if (!isNew)
-            {
-                isStored = isStored && _events.TryFind(number, _found, out var old) && AfterTime(old).SequenceEqual(AfterTime(_value.Span));
-                continue;
-            }
-
-            _events.Set(number, _value.Span);
-            _found.Clear();
-            _found.AppendVarint(number);
-            _found.AppendSized(id);
-            Index(call[1], _value.Span, _found.Span);
+            TakeValue(ref call, ref at, ++_time);
+            if (isNew) Store(call[1], id, number);
+            else if (isStored)
+                isStored = _events.TryFind(number, _found, out var old) && AfterTime(old).SequenceEqual(AfterTime(_value.Span));
         }
 
         return isStored;
+    }
+
+    private void AddId(scoped ReadOnlySpan<byte> partition, scoped ReadOnlySpan<byte> id)
+    {
+        _ids.Open(partition, JournalKeys.Ids);
+        _ids.Set(++_time, id);
+    }
+
+    /// <summary>Builds the value from the arguments of one event, which begin with its number.</summary>
+    private readonly void TakeValue(scoped ref CommandCall call, scoped ref int at, long time)
+    {
+        int tags = (int)call.Number(at + 1, most: call.Count - at - 3);
+        _value.Clear();
+        _value.AppendVarint(time);
+        _value.AppendVarint(tags);
+        for (at += 2; tags > 0; tags--) _value.AppendSized(call[at++]);
+        _value.Append(call[at++]);
+    }
+
+    private void Store(scoped ReadOnlySpan<byte> partition, scoped ReadOnlySpan<byte> id, long number)
+    {
+        _events.Set(number, _value.Span);
+        _found.Clear();
+        _found.AppendVarint(number);
+        _found.AppendSized(id);
+        Index(partition, _value.Span, _found.Span);
     }
 
     private long DeleteSome(scoped ReadOnlySpan<byte> partition, scoped ReadOnlySpan<byte> id, long last)

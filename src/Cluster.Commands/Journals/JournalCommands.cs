@@ -1,4 +1,5 @@
 using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.PartitionState;
 
 namespace Cluster.Commands;
 
@@ -13,25 +14,55 @@ internal static class JournalCommands
 
     private const CommandTraits Reads = CommandTraits.ReadOnly | Alone, Writes = CommandTraits.Write | Alone;
 
+    private const CommandTraits Administers = Writes | CommandTraits.Dangerous;
+
+    private static readonly DataCommand[] OfLevel8 =
+    [
+        Of("journal.trim", 4, Writes | CommandTraits.Removes, OneKey, "key id last", "Hides events, and deletes the oldest of them.",
+            Changing(EventChanges.Trim)),
+        Of("journal.state", 2, Reads, OneKey, "key", "Returns the state of a migration or drop.", Get),
+        Of("journal.claim", 4, Administers | CommandTraits.Removes, OneKey, "key old new", "Replaces that state.", Claim),
+        Of("journal.import", -8, Administers, OneKey, "key claim event [event ...]", "Sets events with their times.",
+            Changing(EventChanges.Import, claimAt: 2)),
+        Of("journal.forget", 5, Administers, OneKey, "key id time claim", "Removes a persistence id that has no events.",
+            Changing(EventChanges.Forget, claimAt: 4)),
+        Of("journal.peek", 3, Reads, OneKey, "key series", "Returns the highest number, also during a migration.", SeriesReads.Peek),
+        Of("journal.partitions", -3, Reads | CommandTraits.Dangerous, new(2, -1), "cursor key [key ...]",
+            "Scans a shard for the partitions of all journals.", JournalScans.Partitions),
+        Of("journal.snapshots", -3, Reads, new(2, -1), "cursor key [key ...]", "Scans for persistence ids with snapshots.",
+            JournalScans.Snapshots),
+        Of("journal.erase", -3, Administers | CommandTraits.Removes, new(2, -1), "cursor key [key ...]",
+            "Deletes some keys of partitions that are being dropped.", JournalScans.Erase),
+    ];
+
     public static readonly DataCommand[] All =
     [
         Of("journal.append", -4, Writes, OneKey, "key time write [write ...]", "Appends events, unless their writer is stale.",
-            EventChanges.Append),
-        Of("journal.delete", 4, Writes, OneKey, "key id last", "Deletes the oldest events of a persistence id.", EventChanges.Delete),
-        Of("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.", SeriesReads.Read),
+            Changing(EventChanges.Append)),
+        Of("journal.delete", -4, Writes, OneKey, "key id last [claim]", "Deletes the oldest events of a persistence id.",
+            Changing(EventChanges.Delete, claimAt: 4)),
+        Of("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.",
+            UnlessDropping(SeriesReads.Read)),
         Of("journal.last", -3, Reads, new(2, -1), "series key [key ...]", "Returns the highest numbers of a series.", SeriesReads.Last),
         Of("journal.close", -4, Writes, new(3, -1), "series time key [key ...]", "Makes all later events get a higher time.",
             SeriesReads.Close),
         Of("journal.wait", -6, Reads | CommandTraits.Blocking, Counted(3), "timeout series numkeys key [key ...] last [last ...]",
             "Waits until a series grows.", SeriesReads.Wait),
-        Of("journal.save", 9, Writes, OneKey, "key id number token timestamp part parts bytes", "Stores a part of a snapshot.",
-            SnapshotCommands.Save),
-        Of("journal.list", 4, Reads, OneKey, "key id last", "Lists the newest snapshots up to a number.", SnapshotCommands.List),
+        Of("journal.save", -9, Writes, OneKey, "key id number token timestamp part parts bytes [claim]", "Stores a part of a snapshot.",
+            Changing(SnapshotCommands.Save, claimAt: 9)),
+        Of("journal.list", 4, Reads, OneKey, "key id last", "Lists the newest snapshots up to a number.",
+            UnlessDropping(SnapshotCommands.List)),
         Of("journal.load", 5, Reads, OneKey, "key id token part", "Returns a part of a snapshot.", SnapshotCommands.Load),
-        Of("journal.drop", 5, Writes, OneKey, "key id number token", "Deletes a snapshot.", SnapshotCommands.Drop),
+        Of("journal.drop", -5, Writes, OneKey, "key id number token [claim]", "Deletes a snapshot.",
+            Changing(SnapshotCommands.Drop, claimAt: 5)),
         Of("journal.lease", 5, Writes, OneKey, "key name holder milliseconds", "Takes or renews a lease; 0 releases it.", Lease),
         Of("journal.shard", 2, Reads, OneKey, "key", "Returns the shard of a partition.", Shard),
+        .. OfLevel8,
     ];
+
+    private static readonly HashSet<string> NamesOfLevel8 = [.. OfLevel8.Select(command => command.Name)];
+
+    public static bool NeedsLevel8(DataCommand command) => command.Group == CommandGroup.Journal && NamesOfLevel8.Contains(command.Name);
 
     /// <summary>A move places a partition's keys by its name in database 0, so no other database may have one.</summary>
     private static DataCommand Of(

@@ -8,18 +8,40 @@ internal static class SeriesReads
     /// <summary>About a hundred pointers, each of which costs a few reads.</summary>
     private const int IndexPageBytes = 3 << 10;
 
-    /// <summary>Replies with the number through which it has read, and the entries. A pointer is followed by its event.</summary>
+    /// <summary>
+    /// Replies with the number through which it has read, and the entries. A pointer is followed by its event.
+    /// Only the first entry may wait for the disk. A command that waited for each would end up running alone, and hold its shard.
+    /// </summary>
     public static void Read(ref CommandCall call)
     {
         var series = new Series(call.Keys);
         Open(ref series, call[1], call[2]);
         bool isIndex = call[2][0] is JournalKeys.All or JournalKeys.Tag;
         var page = call.Keys.RentBuffer();
-        long through = series.Read(call.Number(3), call.Number(4), page, isIndex ? IndexPageBytes : PageBytes);
+        long hidden = call[2][0] == JournalKeys.Events ? new StoredNumber(call.Keys, JournalKeys.Deletion).Read(call[1], call[2][1..]) : 0;
+        long through = 0;
+        try
+        {
+            through = series.Read(Math.Max(call.Number(3), hidden + 1), call.Number(4), page, isIndex ? IndexPageBytes : PageBytes);
+        }
+        catch (CommandInterruptedException) when (page.Length > 0)
+        {
+            call.Keys.Staged.DismissInterruption();
+            for (var entry = default(SeriesEntry); entry.End < page.Length; through = entry.Number)
+                entry = SeriesEntry.At(page.Span, entry.End);
+        }
+
         if (isIndex) page = Resolve(call.Keys, call[1], page, ref through);
         call.Reply.ArrayHeader(2);
         call.Reply.Integer(through);
         call.Reply.Bulk(page.Span);
+    }
+
+    public static void Peek(ref CommandCall call)
+    {
+        var series = new Series(call.Keys);
+        Open(ref series, call[1], call[2]);
+        call.Reply.Integer(series.Last);
     }
 
     public static void Last(ref CommandCall call)
@@ -32,7 +54,7 @@ internal static class SeriesReads
     {
         long time = call.Time(2);
         RequireOwn(ref call, 3, call.Count);
-        var clock = new PartitionClock(call.Keys);
+        var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
         for (int key = 3; key < call.Count; key++)
             if (clock.Read(call[key]) < time) clock.Write(call[key], time);
         ReplyWithLast(ref call, firstKey: 3);
@@ -58,7 +80,7 @@ internal static class SeriesReads
     }
 
     /// <summary>A move may have parted the partitions since the command was routed. One of another shard would look empty.</summary>
-    private static void RequireOwn(ref CommandCall call, int firstKey, int end)
+    public static void RequireOwn(ref CommandCall call, int firstKey, int end)
     {
         for (int key = firstKey; key < end; key++)
             if (!call.Keys.Staged.Range.Owns(0, call[key])) throw new CommandLimitException("CROSSSLOT a partition is in another shard");
@@ -70,6 +92,7 @@ internal static class SeriesReads
         call.Reply.ArrayHeader(call.Count - firstKey);
         for (int key = firstKey; key < call.Count; key++)
         {
+            PartitionState.RequireOpen(call.Keys, call[key]); // Every recovery and query begins here.
             Open(ref series, call[key], call[1]);
             call.Reply.Integer(series.Last);
         }
@@ -79,21 +102,31 @@ internal static class SeriesReads
     {
         var events = new Series(keys);
         ByteBuffer page = keys.RentBuffer(), found = keys.RentBuffer();
-        for (var entry = default(SeriesEntry); entry.End < pointers.Length;)
+        var deletion = new StoredNumber(keys, JournalKeys.Deletion);
+        var done = default(SeriesEntry);
+        try
         {
-            entry = SeriesEntry.At(pointers.Span, entry.End);
-            var pointer = entry.ValueIn(pointers);
-            int at = 0;
-            long number = Varint.Read(pointer, ref at);
-            events.Open(partition, JournalKeys.Events, JournalFields.ReadSized(pointer, ref at));
-            if (!events.TryFind(number, found, out var stored)) throw new InvalidDataException("a journal's index names a missing event");
-            found.Splice(0, found.Length - stored.Length, pointer);
-            SeriesEntry.WriteValue(page, entry.Number, found.Span);
-            if (page.Length < PageBytes) continue;
-            through = entry.Number;
-            break;
+            for (SeriesEntry entry; done.End < pointers.Length && page.Length < PageBytes; done = entry)
+            {
+                entry = SeriesEntry.At(pointers.Span, done.End);
+                var pointer = entry.ValueIn(pointers);
+                int at = 0;
+                long number = Varint.Read(pointer, ref at);
+                var id = JournalFields.ReadSized(pointer, ref at);
+                if (number <= deletion.Read(partition, id)) continue;
+                events.Open(partition, JournalKeys.Events, id);
+                if (!events.TryFind(number, found, out var stored))
+                    throw new InvalidDataException("a journal's index names a missing event");
+                found.Splice(0, found.Length - stored.Length, pointer);
+                SeriesEntry.WriteValue(page, entry.Number, found.Span);
+            }
+        }
+        catch (CommandInterruptedException) when (done.End > 0)
+        {
+            keys.Staged.DismissInterruption();
         }
 
+        if (done.End < pointers.Length) through = done.Number;
         return page;
     }
 

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Threading.Channels;
@@ -50,13 +49,8 @@ internal sealed class Connection : IDisposable
             Node = $"{endpoint.Host}:{endpoint.Port}";
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await socket.ConnectAsync(endpoint, _closing.Token);
-            using Stream stream = settings.Tls ? new SslStream(new NetworkStream(socket)) : new NetworkStream(socket);
-            if (stream is SslStream tls)
-            {
-                await tls.AuthenticateAsClientAsync(
-                    new() { TargetHost = endpoint.Host, CertificateChainPolicy = settings.Trust?.Clone() }, _closing.Token);
-            }
-
+            using var plain = new NetworkStream(socket);
+            using var stream = settings.Tls ? await settings.Secure(plain, endpoint.Host, _closing.Token) : plain;
             _ = ReadAsync(stream);
             await LogInAsync(stream, settings);
             await WriteAsync(stream);

@@ -12,7 +12,7 @@ internal sealed class Partition
     {
         (_store, Number, Key) = (store, number, key);
         (_route, _leaseRoute) = (() => store.RouteTo(KnownShard!.Value), () => store.RouteTo(KnownShard!.Value, isForLeases: true));
-        Appender = new Appender(store, this);
+        (Appender, Origin, Tail) = (new Appender(store, this), new OriginMark(this), new SharedTail(store, this));
     }
 
     public int Number { get; }
@@ -20,6 +20,10 @@ internal sealed class Partition
     public string Key { get; }
 
     public Appender Appender { get; }
+
+    public OriginMark Origin { get; }
+
+    public SharedTail Tail { get; }
 
     public long? KnownShard => Volatile.Read(ref _found)?.Result;
 
@@ -36,8 +40,17 @@ internal sealed class Partition
 
     public Task<Reply> CallForLeaseAsync(Request request, TimeSpan timeout) => CallAsync(_leaseRoute, request, timeout);
 
-    public async Task<long> HighestAsync(string id) =>
-        (await CallAsync(Request.Of("JOURNAL.LAST", SeriesNames.Events(id), Key)).ConfigureAwait(false))[0].Number;
+    public Task<long> HighestAsync(string id) => LastAsync(SeriesNames.Events(id));
+
+    public async Task<long> LastAsync(string series) =>
+        (await CallAsync(Request.Of("JOURNAL.LAST", series, Key)).ConfigureAwait(false))[0].Number;
+
+    /// <param name="claim">That of a migration.</param>
+    public async Task DeleteAsync(string id, long last, string? claim = null)
+    {
+        var request = Request.Of("JOURNAL.DELETE", Key, id).Add(last).WithClaim(claim);
+        for (long through = 0; through < last;) through = (await CallAsync(request).ConfigureAwait(false)).Number;
+    }
 
     /// <summary>The entries of a range, page by page. The next page travels while the caller works.</summary>
     public async IAsyncEnumerable<List<Entry>> ReadAsync(string series, long first, long last)

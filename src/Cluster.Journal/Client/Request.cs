@@ -49,6 +49,8 @@ internal sealed class Request(int capacity = 256)
         return this;
     }
 
+    public Request WithClaim(string? claim) => claim is null ? this : Add(claim);
+
     public void WriteTo(ArrayBufferWriter<byte> to)
     {
         WriteHeader(to, '*', Count);

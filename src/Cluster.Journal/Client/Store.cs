@@ -1,39 +1,37 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.DependencyInjection;
 
 namespace Akka.Persistence.Replicated;
 
-/// <summary>An ActorSystem's view of the cluster: the partitions, and the routes to their shards. It ends with the system.</summary>
-internal sealed class Store : IExtension
+/// <summary>A client's view of one journal: the partitions, and the routes to their shards.</summary>
+internal sealed class Store
 {
     /// <summary>One for each partition. Their hash slots are evenly spaced. Stored data depends on them.</summary>
     private static readonly int[] HashTags = [18, 455, 83, 223, 105, 443, 95, 235, 265, 375, 413, 155, 273, 363, 405, 48];
 
-    private readonly CancellationTokenSource _life = new();
     private readonly ConcurrentDictionary<(long Shard, bool IsForLeases), Route> _routes = new();
     private long _time;
 
-    private Store(ExtendedActorSystem system)
+    public Store(StoreSettings settings, CancellationToken life)
     {
-        var services = system.Settings.Setup.Get<DependencyResolverSetup>();
-        var local = services.HasValue ? services.Value.DependencyResolver.GetService<StoreSettings.LocalEndpoint>() : null;
-        var config = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration());
-        Settings = new StoreSettings(config.GetConfig(StoreSettings.Path), local);
+        (Settings, Life) = (settings, life);
         Partitions = [.. HashTags.Select((tag, number) => new Partition(this, number, $"journal:{Settings.Name}:{{{tag}}}"))];
-        system.RegisterOnTermination(_life.Cancel);
     }
 
     public StoreSettings Settings { get; }
 
     public Partition[] Partitions { get; }
 
-    public CancellationToken Life => _life.Token;
+    public CancellationToken Life { get; }
+
+    /// <summary>The connections that live queries may hold for themselves.</summary>
+    public SemaphoreSlim WatchConnections { get; } = new(32);
 
     /// <summary>The highest time of an acknowledged append. Later ones get a higher time, whatever their leaders' clocks say.</summary>
     public long Time => Volatile.Read(ref _time);
 
-    public static Store Of(ActorSystem system) => system.WithExtension<Store, Provider>();
+    /// <summary>That of the section akka.persistence.replicated.</summary>
+    public static Store Of(ActorSystem system) => Stores.Of(system).For(StoreSettings.Path, Akka.Configuration.Config.Empty);
 
     /// <summary>FNV-1a, multiplied once more so that the last letter reaches the top bits. Stored data depends on it.</summary>
     public static int NumberOf(string name)
@@ -55,22 +53,6 @@ internal sealed class Store : IExtension
         while (Time is var known && known < time) Interlocked.CompareExchange(ref _time, time, known);
     }
 
-    /// <summary>Healthy if the leader of every partition answers.</summary>
-    public async Task<PersistenceHealthCheckResult> CheckHealthAsync()
-    {
-        try
-        {
-            await Task.WhenAll(Partitions.Select(one => one.CallAsync(Request.Of("JOURNAL.SHARD", one.Key))))
-                .WaitAsync(TimeSpan.FromSeconds(3)).ConfigureAwait(false);
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy);
-        }
-        catch (Exception failure) when (failure is IOException or TimeoutException)
-        {
-            string cause = failure is TimeoutException ? "Not every shard has answered within 3 s." : failure.Message;
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, cause, failure);
-        }
-    }
-
     /// <summary>Partitions that a move has parted would pull their common connection from one leader to the other.</summary>
     private void Doubt(long shard)
     {
@@ -80,10 +62,5 @@ internal sealed class Store : IExtension
             if (partition.KnownShard == shard)
                 _ = partition.LocateAsync().ContinueWith(static search => search.Exception, TaskScheduler.Default);
         }
-    }
-
-    private sealed class Provider : ExtensionIdProvider<Store>
-    {
-        public override Store CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

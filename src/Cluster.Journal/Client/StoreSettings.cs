@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 
@@ -9,15 +10,16 @@ internal sealed class StoreSettings
 {
     public const string Path = "akka.persistence.replicated";
 
+    public static readonly string[] Keys = ["endpoints", "name", "user", "password", "tls", "tls-authority", "timeout"];
+
     private readonly DnsEndPoint[] _endpoints;
     private readonly LocalEndpoint? _local;
 
-    public StoreSettings(Config config, LocalEndpoint? local)
+    /// <param name="path">The section that errors name.</param>
+    public StoreSettings(Config config, LocalEndpoint? local, string path = Path)
     {
-        var known = ReplicatedPersistence.DefaultConfiguration().GetConfig(Path);
-        if (config.AsEnumerable().FirstOrDefault(setting => !known.HasPath(setting.Key)).Key is { } unknown)
-            throw Invalid(unknown, "there is no such setting");
-        (_endpoints, _local) = ([.. config.GetStringList("endpoints").Select(ParseEndpoint)], local);
+        ConfigurationException Invalid(string key, string cause) => new($"{path}.{key}: {cause}");
+        (_endpoints, _local) = ([.. config.GetStringList("endpoints").Select(text => ParseEndpoint(text, path))], local);
         (Name, User, Password) = (config.GetString("name"), config.GetString("user"), config.GetString("password"));
         (Tls, Timeout) = (config.GetBoolean("tls"), config.GetTimeSpan("timeout"));
         if (_endpoints.Length == 0 && local is null) throw Invalid("endpoints", "list some nodes, or call AddJournalNode before AddAkka");
@@ -46,14 +48,33 @@ internal sealed class StoreSettings
 
     public TimeSpan Timeout { get; }
 
-    public static DnsEndPoint ParseEndpoint(string text) =>
+    /// <summary>Equal for settings that name the same journal in the same way.</summary>
+    public string Place => $"{Name} {string.Join<DnsEndPoint>(' ', _endpoints)}";
+
+    /// <summary>Makes the TLS handshake with a host. The command line has its own rules of trust.</summary>
+    public Func<Stream, string, CancellationToken, Task<Stream>> Secure { get => field ?? SecureAsync; init; }
+
+    public static DnsEndPoint ParseEndpoint(string text, string path = Path) =>
         text.LastIndexOf(':') is > 0 and var colon && ushort.TryParse(text.AsSpan(colon + 1), out ushort port) && !text.Contains('/')
             ? new DnsEndPoint(text[..colon].Trim('[', ']'), port)
-            : throw Invalid("endpoints", $"'{text}' is not HOST:PORT");
+            : throw new ConfigurationException($"{path}.endpoints: '{text}' is not HOST:PORT");
 
     public async Task<DnsEndPoint> EndpointAsync(uint turn, CancellationToken cancellation) => _endpoints.Length > 0
         ? _endpoints[turn % _endpoints.Length]
         : ParseEndpoint(await _local!(cancellation).ConfigureAwait(false));
 
-    private static ConfigurationException Invalid(string key, string cause) => new($"{Path}.{key}: {cause}");
+    private async Task<Stream> SecureAsync(Stream plain, string host, CancellationToken cancellation)
+    {
+        var tls = new SslStream(plain);
+        try
+        {
+            await tls.AuthenticateAsClientAsync(new() { TargetHost = host, CertificateChainPolicy = Trust?.Clone() }, cancellation);
+            return tls;
+        }
+        catch
+        {
+            await tls.DisposeAsync();
+            throw;
+        }
+    }
 }

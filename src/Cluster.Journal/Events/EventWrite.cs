@@ -3,7 +3,9 @@ namespace Akka.Persistence.Replicated;
 /// <summary>Events of one persistence id that are stored together or not at all.</summary>
 internal sealed class EventWrite(string id) : TaskCompletionSource
 {
-    private const int BytesMax = 16 << 20, ArgumentsMax = 500_000;
+    public const int BytesMax = 16 << 20;
+
+    private const int ArgumentsMax = 500_000;
 
     public string Id { get; } = SeriesNames.Checked(id);
 

@@ -8,13 +8,27 @@ internal sealed class PayloadCodec(ExtendedActorSystem system, string? defaultSe
 {
     private const byte Version = 1;
 
+    public static void Write(BinaryWriter to, int serializer, string manifest, byte[] bytes)
+    {
+        to.Write(Version);
+        to.Write7BitEncodedInt(serializer);
+        to.Write(manifest);
+        to.Write(bytes);
+    }
+
     public void Write(BinaryWriter to, object payload)
     {
         var serializer = system.Serialization.FindSerializerFor(payload, defaultSerializer is "" ? null : defaultSerializer);
-        to.Write(Version);
-        to.Write7BitEncodedInt(serializer.Identifier);
-        to.Write(AkkaSerialization.ManifestFor(serializer, payload) ?? "");
-        to.Write(AkkaSerialization.WithTransport(system, (serializer, payload), static state => state.serializer.ToBinary(state.payload)));
+        Write(to, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "",
+            AkkaSerialization.WithTransport(system, (serializer, payload), static state => state.serializer.ToBinary(state.payload)));
+    }
+
+    public ReadOnlyMemory<byte> Encode(object payload)
+    {
+        var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        Write(writer, payload);
+        return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);
     }
 
     public object Read(Entry from)

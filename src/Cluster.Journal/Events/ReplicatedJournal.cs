@@ -1,26 +1,26 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence.Journal;
 
 namespace Akka.Persistence.Replicated;
 
 /// <summary>The journal plugin. Only what cannot be encoded is rejected. Anything else is a failure, which stops the actor.</summary>
-internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
+internal sealed class ReplicatedJournal : AsyncWriteJournal
 {
-    private readonly Store _store = Store.Of(Context.System);
-    private readonly PayloadCodec _codec = new((ExtendedActorSystem)Context.System, config.GetString("serializer"));
+    // Akka names a plugin's actor after its section.
+    private readonly PluginSection _section = new(Context.System, Context.Self.Path.Name);
+    private readonly PayloadCodec _codec = PluginSection.CodecOf(Context.System, Context.Self.Path.Name, PluginSection.JournalFallback);
     private readonly TurnsById _turns = new();
 
-    /// <summary>A deletion takes several commands. A recovery waits for all of them, and a write for none.</summary>
+    /// <summary>A recovery waits until a deletion has hidden its events. A write does not.</summary>
     private readonly TurnsById _deletions = new();
 
     /// <summary>The numbers of recovered snapshots that are ahead of their events. Akka counts on from there, so one write skips.</summary>
     private readonly ConcurrentDictionary<string, long> _ahead = new();
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
-        _store.CheckHealthAsync();
+        _section.CheckHealthAsync();
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _deletions.RunAsync(persistenceId, async () =>
@@ -34,15 +34,27 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
         Action<IPersistentRepresentation> recoveryCallback)
     {
-        var pages = _store.PartitionOf(persistenceId).ReadAsync(SeriesNames.Events(persistenceId), fromSequenceNr, toSequenceNr);
-        await foreach (var page in pages.ConfigureAwait(false))
+        var (partition, series) = (await _section.PartitionAsync(persistenceId).ConfigureAwait(false), SeriesNames.Events(persistenceId));
+        long read = 0;
+        await foreach (var page in partition.ReadAsync(series, fromSequenceNr, toSequenceNr).ConfigureAwait(false))
         {
+            if (page[0].Number > read + 1) await CheckHoleAsync().ConfigureAwait(false);
+            read = page[^1].Number;
             foreach (var entry in page)
             {
                 if (StoredEvent.Read(entry) is not { IsGap: false } stored) continue;
                 if (max-- <= 0) return;
                 recoveryCallback(stored.Represent(persistenceId, entry.Number, _codec));
             }
+        }
+
+        if (read < toSequenceNr) await CheckHoleAsync().ConfigureAwait(false);
+
+        // Numbers may be unused. But deletions go from the oldest on, so one that has made the hole has also taken the event before it.
+        async Task CheckHoleAsync()
+        {
+            if (read > 0 && !await partition.ReadAsync(series, read, read).AnyAsync().ConfigureAwait(false))
+                throw new IOException($"Another actor has deleted events of '{persistenceId}' during this recovery.");
         }
     }
 
@@ -72,25 +84,39 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 
         async Task<IImmutableList<Exception?>?> AppendAsync()
         {
-            foreach (var write in writes) await _store.PartitionOf(write.Id).Appender.AppendAsync(write).ConfigureAwait(false);
+            var store = await _section.StoreAsync().ConfigureAwait(false);
+            foreach (var write in writes) await store.PartitionOf(write.Id).Appender.AppendAsync(write).ConfigureAwait(false);
             return rejections.TrueForAll(static rejection => rejection is null) ? null : ImmutableList.CreateRange(rejections);
         }
     }
 
-    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
         // With a fixed end, neither a later step nor a repeated one deletes what the actor persists meanwhile.
         var highest = HighestAsync(persistenceId, cancellationToken);
-        return _deletions.RunAsync(persistenceId, async () =>
+        await _deletions.RunAsync(persistenceId, HideAsync, cancellationToken).Unwrap().ConfigureAwait(false);
+
+        // Returns the rest of the deletion.
+        async Task<Task> HideAsync()
         {
             long last = Math.Min(toSequenceNr, await highest.ConfigureAwait(false));
-            var partition = _store.PartitionOf(persistenceId);
-            var request = Request.Of("JOURNAL.DELETE", partition.Key, persistenceId).Add(last);
-            for (long through = 0; through < last;) through = (await partition.CallAsync(request).ConfigureAwait(false)).Number;
-            return last;
-        }, cancellationToken);
+            if (last <= 0) return Task.CompletedTask;
+            var partition = await _section.PartitionAsync(persistenceId).ConfigureAwait(false);
+            try
+            {
+                var request = Request.Of("JOURNAL.TRIM", partition.Key, persistenceId).Add(last);
+                var through = await partition.CallAsync(request).ConfigureAwait(false);
+                if (through.Number < last) return partition.DeleteAsync(persistenceId, last);
+            }
+            catch (RefusedException refusal) when (refusal.IsUnsupported || refusal.Code == "NOPERM")
+            {
+                await partition.DeleteAsync(persistenceId, last).ConfigureAwait(false);
+            }
+
+            return Task.CompletedTask;
+        }
     }
 
-    private Task<long> HighestAsync(string id, CancellationToken cancellation) =>
-        _turns.RunAsync(id, () => _store.PartitionOf(id).HighestAsync(id), cancellation);
+    private Task<long> HighestAsync(string id, CancellationToken cancellation) => _turns.RunAsync(id, async () =>
+        await (await _section.PartitionAsync(id).ConfigureAwait(false)).HighestAsync(id).ConfigureAwait(false), cancellation);
 }

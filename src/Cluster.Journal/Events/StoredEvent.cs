@@ -29,14 +29,20 @@ internal readonly record struct StoredEvent(long Time, string[] Tags, long Times
         foreach (string tag in tagged?.Tags ?? Enumerable.Empty<string>()) to.Add(SeriesNames.Checked(tag));
         var bytes = new MemoryStream();
         using var body = new BinaryWriter(bytes);
-        body.Write7BitEncodedInt64(@event.Timestamp > 0 ? @event.Timestamp : DateTime.UtcNow.Ticks);
-        bool isGuid = Guid.TryParseExact(@event.WriterGuid, "D", out var guid) && guid.ToString() == @event.WriterGuid;
-        body.Write(isGuid);
-        if (isGuid) body.Write(guid.ToByteArray());
-        else body.Write(@event.WriterGuid ?? "");
-        body.Write(codec is null ? "" : @event.Manifest ?? "");
+        long timestamp = @event.Timestamp > 0 ? @event.Timestamp : DateTime.UtcNow.Ticks;
+        BeginBody(body, timestamp, @event.WriterGuid ?? "", codec is null ? "" : @event.Manifest ?? "");
         codec?.Write(body, tagged is { } wrapper ? wrapper.Payload : @event.Payload);
         to.Add(bytes.GetBuffer().AsSpan(0, (int)bytes.Length));
+    }
+
+    public static void BeginBody(BinaryWriter body, long timestamp, string writer, string manifest)
+    {
+        body.Write7BitEncodedInt64(timestamp);
+        bool isGuid = Guid.TryParseExact(writer, "D", out var guid) && guid.ToString() == writer;
+        body.Write(isGuid);
+        if (isGuid) body.Write(guid.ToByteArray());
+        else body.Write(writer);
+        body.Write(manifest);
     }
 
     public Persistent Represent(string id, long number, PayloadCodec codec) =>

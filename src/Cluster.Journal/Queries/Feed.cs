@@ -8,15 +8,23 @@ namespace Akka.Persistence.Replicated;
 /// </summary>
 internal sealed class Feed(Store store, string series)
 {
-    private const int PartitionBits = 8, PageEntries = 256;
+    /// <summary>C87: a migrated event has this time, in the year 2001, plus its place in the order of its table.</summary>
+    public const long MigratedTime = 1_000_000_000_000_000, OrderingMax = MigratedTime / 2;
 
-    public static long OffsetOf(long time, Partition partition) => (time << PartitionBits) + partition.Number;
+    private const int PartitionBits = 8, PageEntries = 256;
+    private const long Year = 365 * TimeSpan.MicrosecondsPerDay;
+
+    /// <summary>The highest offset that the migrated event with that ordering can have.</summary>
+    public static long OffsetAfter(long ordering) => ((MigratedTime + ordering + 1) << PartitionBits) - 1;
+
+    public static long OffsetOf(long time, int partition) => (time << PartitionBits) + partition;
 
     /// <summary>Pages of the entries after an offset. Their numbers are their offsets.</summary>
     public async IAsyncEnumerable<List<Entry>> ReadAsync(long after, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
     {
         using var shards = new PartitionGroups(store, series, stop);
         long[] lasts = await shards.AskAsync(Request.Of("JOURNAL.LAST", series)).ConfigureAwait(false);
+        if (after is not (0 or long.MaxValue)) await CheckAsync(after, lasts.Max()).ConfigureAwait(false);
         do
         {
             long horizon = lasts.Max(), done = TimeReadIn(store.Partitions[^1], after);
@@ -30,9 +38,26 @@ internal sealed class Feed(Store store, string series)
             var cursors = store.Partitions.Select(one =>
                 new Cursor(one, one.ReadAsync(series, TimeReadIn(one, after) + 1, Math.Min(horizon, lasts[one.Number]))));
             await foreach (var page in MergeAsync([.. cursors]).ConfigureAwait(false)) yield return page;
-            after = OffsetOf(horizon, store.Partitions[^1]);
+            after = OffsetOf(horizon, store.Partitions[^1].Number);
         }
         while (isLive);
+    }
+
+    /// <summary>Counters lie decades below the times of a journal, and ticks decades above. Wrong clocks widen the range.</summary>
+    private async Task CheckAsync(long offset, long newest)
+    {
+        long time = offset >> PartitionBits, now = 1000 * DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        if (time >= MigratedTime && time <= Math.Max(now, newest) + Year) return;
+        foreach (var partition in store.Partitions)
+        {
+            var witnesses = time < MigratedTime
+                ? partition.ReadAsync(SeriesNames.Ids, 0, time)
+                : partition.ReadAsync(SeriesNames.All, time - Year, long.MaxValue);
+            if (await witnesses.AnyAsync().ConfigureAwait(false)) return;
+        }
+
+        throw new ArgumentException($"The offset {offset} is not of this journal. After `cluster journal migrate`, convert it with "
+            + $"{nameof(ReplicatedReadJournal)}.{nameof(ReplicatedReadJournal.FromSqlOffset)}. Otherwise start at NoOffset.");
     }
 
     private static long TimeReadIn(Partition partition, long offset) => Math.Max(0, offset - partition.Number) >> PartitionBits;
@@ -67,7 +92,7 @@ internal sealed class Feed(Store store, string series)
             if (_left == 0 && await _pages.MoveNextAsync().ConfigureAwait(false)) _left = _pages.Current.Count;
             if (_left == 0) return false;
             var entry = _pages.Current[^_left--];
-            Current = new Entry(OffsetOf(entry.Number, partition), entry.Rest);
+            Current = new Entry(OffsetOf(entry.Number, partition.Number), entry.Rest);
             return true;
         }
     }

@@ -1,28 +1,26 @@
-using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence.Snapshot;
 
 namespace Akka.Persistence.Replicated;
 
 /// <summary>The snapshot store plugin.</summary>
-internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
+internal sealed class ReplicatedSnapshotStore : SnapshotStore
 {
-    private readonly Store _store = Store.Of(Context.System);
-    private readonly PayloadCodec _codec = new((ExtendedActorSystem)Context.System, config.GetString("serializer"));
+    // Akka names a plugin's actor after its section.
+    private readonly PluginSection _section = new(Context.System, Context.Self.Path.Name);
+    private readonly PayloadCodec _codec = PluginSection.CodecOf(Context.System, Context.Self.Path.Name, PluginSection.SnapshotFallback);
     private readonly TurnsById _turns = new();
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
-        _store.CheckHealthAsync();
+        _section.CheckHealthAsync();
 
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _turns.RunAsync(persistenceId, () => Of(persistenceId).LoadAsync(criteria), cancellationToken);
+        RunAsync(persistenceId, snapshots => snapshots.LoadAsync(criteria, _codec), cancellationToken);
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        var snapshots = Of(metadata.PersistenceId);
-        var bytes = snapshots.Encode(snapshot);
-        return _turns.RunAsync(metadata.PersistenceId, () => snapshots.SaveAsync(metadata, bytes), cancellationToken);
+        var bytes = _codec.Encode(snapshot);
+        return RunAsync(metadata.PersistenceId, snapshots => snapshots.SaveAsync(metadata, bytes), cancellationToken);
     }
 
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
@@ -32,7 +30,8 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
     }
 
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _turns.RunAsync(persistenceId, () => Of(persistenceId).DeleteAsync(criteria), cancellationToken);
+        RunAsync(persistenceId, snapshots => snapshots.DeleteAsync(criteria), cancellationToken);
 
-    private StoredSnapshots Of(string id) => new(_store, _codec, id);
+    private Task<T> RunAsync<T>(string id, Func<StoredSnapshots, Task<T>> use, CancellationToken cancellation) => _turns.RunAsync(
+        id, async () => await use(new(await _section.PartitionAsync(id).ConfigureAwait(false), id)).ConfigureAwait(false), cancellation);
 }

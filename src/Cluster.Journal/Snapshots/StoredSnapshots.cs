@@ -1,30 +1,23 @@
 namespace Akka.Persistence.Replicated;
 
 /// <summary>The snapshots of one persistence id. They travel and are stored in parts, and appear with their last one (C44).</summary>
-internal sealed class StoredSnapshots(Store store, PayloadCodec codec, string id)
+/// <param name="claim">That of a migration.</param>
+internal sealed class StoredSnapshots(Partition partition, string id, string? claim = null)
 {
     private const int PartBytes = 512 << 10, RandomBits = 20;
-
-    private readonly Partition _partition = store.PartitionOf(id);
-
-    public ReadOnlyMemory<byte> Encode(object snapshot)
-    {
-        var bytes = new MemoryStream();
-        using var writer = new BinaryWriter(bytes);
-        codec.Write(writer, snapshot);
-        return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);
-    }
 
     /// <summary>Returns the number of parts.</summary>
     public async Task<int> SaveAsync(SnapshotMetadata metadata, ReadOnlyMemory<byte> bytes)
     {
+        if (claim is null) await partition.Origin.EnsureAsync().ConfigureAwait(false);
         long token = TokenAbove(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << RandomBits);
         int parts = 1 + (bytes.Length - 1) / PartBytes;
         for (int part = 0; part < parts;)
         {
             var rest = bytes[(part * PartBytes)..];
             var request = Begin("JOURNAL.SAVE").Add(metadata.SequenceNr).Add(token).Add(metadata.Timestamp.Ticks).Add(part).Add(parts);
-            var reply = await _partition.CallAsync(request.Add(rest.Span[..Math.Min(rest.Length, PartBytes)])).ConfigureAwait(false);
+            request.Add(rest.Span[..Math.Min(rest.Length, PartBytes)]).WithClaim(claim);
+            var reply = await partition.CallAsync(request).ConfigureAwait(false);
             if (reply.Number == 0) part++;
             else token = TokenAbove(reply.Number);
         }
@@ -35,7 +28,7 @@ internal sealed class StoredSnapshots(Store store, PayloadCodec codec, string id
         static long TokenAbove(long least) => least + Random.Shared.Next(1, 1 << RandomBits);
     }
 
-    public async Task<SelectedSnapshot?> LoadAsync(SnapshotSelectionCriteria criteria)
+    public async Task<SelectedSnapshot?> LoadAsync(SnapshotSelectionCriteria criteria, PayloadCodec codec)
     {
         for (Listed? lost = null; await FindAsync(criteria).FirstOrDefaultAsync().ConfigureAwait(false) is { } found; lost = found)
         {
@@ -52,21 +45,19 @@ internal sealed class StoredSnapshots(Store store, PayloadCodec codec, string id
     {
         int count = 0;
         await foreach (var some in FindAsync(criteria).Chunk(64).ConfigureAwait(false))
-        {
-            var drops = some.Select(found => _partition.CallAsync(Begin("JOURNAL.DROP").Add(found.Number).Add(found.Token)));
-            count += (await Task.WhenAll(drops).ConfigureAwait(false)).Length;
-        }
-
+            count += (await Task.WhenAll(some.Select(DropAsync)).ConfigureAwait(false)).Length;
         return count;
     }
 
+    public Task<Reply> DropAsync(Listed one) => partition.CallAsync(Begin("JOURNAL.DROP").Add(one.Number).Add(one.Token).WithClaim(claim));
+
     /// <summary>Null if the snapshot was replaced or deleted meanwhile.</summary>
-    private async Task<Entry?> ReadAsync(Listed snapshot)
+    public async Task<Entry?> ReadAsync(Listed snapshot)
     {
         using var bytes = new MemoryStream();
         for (int part = 0; part < snapshot.Parts; part++)
         {
-            var reply = await _partition.CallAsync(Begin("JOURNAL.LOAD").Add(snapshot.Token).Add(part)).ConfigureAwait(false);
+            var reply = await partition.CallAsync(Begin("JOURNAL.LOAD").Add(snapshot.Token).Add(part)).ConfigureAwait(false);
             if (reply.Bytes is null) return null;
             bytes.Write(reply.Bytes);
         }
@@ -75,11 +66,11 @@ internal sealed class StoredSnapshots(Store store, PayloadCodec codec, string id
     }
 
     /// <summary>The newest first.</summary>
-    private async IAsyncEnumerable<Listed> FindAsync(SnapshotSelectionCriteria criteria)
+    public async IAsyncEnumerable<Listed> FindAsync(SnapshotSelectionCriteria criteria)
     {
         for (long last = criteria.MaxSequenceNr; last >= Math.Max(0, criteria.MinSequenceNr);)
         {
-            var page = Entry.ReadAll((await _partition.CallAsync(Begin("JOURNAL.LIST").Add(last)).ConfigureAwait(false)).Bytes!);
+            var page = Entry.ReadAll((await partition.CallAsync(Begin("JOURNAL.LIST").Add(last)).ConfigureAwait(false)).Bytes!);
             foreach (var one in page.Select(Listed.Read).Reverse())
             {
                 bool isTooOld = one.Number < criteria.MinSequenceNr || one.Timestamp < criteria.MinTimestamp;
@@ -90,9 +81,9 @@ internal sealed class StoredSnapshots(Store store, PayloadCodec codec, string id
         }
     }
 
-    private Request Begin(string command) => Request.Of(command, _partition.Key, id);
+    private Request Begin(string command) => Request.Of(command, partition.Key, id);
 
-    private sealed record Listed(long Number, long Token, long Parts, DateTime Timestamp)
+    public sealed record Listed(long Number, long Token, long Parts, DateTime Timestamp)
     {
         public static Listed Read(Entry entry) =>
             new(entry.Number, entry.TakeNumber(), entry.TakeNumber(), new DateTime(entry.TakeNumber(), DateTimeKind.Utc));

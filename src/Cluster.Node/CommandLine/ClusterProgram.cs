@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine.Archive;
+using Cluster.Node.CommandLine.Journals;
 using Cluster.Node.CommandLine.Move;
 using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
@@ -59,6 +60,7 @@ internal static class ClusterProgram
         root.Add(ImportVerb.Create());
         root.Add(ExportVerb.Create());
         root.Add(SlotVerb.Create());
+        root.Add(JournalVerb.Create());
         root.Add(SqliteVerb.CreateEmpty());
         root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());
         foreach (var verb in ClusterVerbs.Create()) root.Add(verb);

@@ -4,6 +4,7 @@ import { ApiError, forgetSession, may, request, session, signIn } from './api.js
 import { commandPage } from './command.js';
 import { fill, h, patch } from './dom.js';
 import { capital, moment } from './format.js';
+import { journalsPage } from './journals.js';
 import { keysPage } from './keys.js';
 import { live, tones } from './live.js';
 import { loadPage } from './load.js';
@@ -20,6 +21,7 @@ const routes = [
   { path: 'command', section: 'Data', tab: 'Command', right: 'keys', page: commandPage },
   { path: 'buckets', section: 'Data', tab: 'Buckets', page: bucketsPage },
   { path: 'sqlite', section: 'Data', tab: 'SQLite', page: sqlitePage },
+  { path: 'journals', section: 'Data', tab: 'Journals', right: 'keys', page: journalsPage },
   { path: 'slots', section: 'Data', tab: 'Slots', right: 'view', page: slotsPage },
   { path: 'time', section: 'Time', right: 'view', page: timePage },
 ];

@@ -92,6 +92,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>False for a node that is embedded in an application.</summary>
     public bool OwnsProcess { get; init; }
 
+    /// <summary>In place of the configured seed nodes. The list may change.</summary>
+    public IReadOnlyList<string>? Seeds { get; init; }
+
+    /// <summary>Null until the ActorSystem runs.</summary>
+    public NodeContext? Context => _node;
+
     public NodeHealth Health => _health;
 
     public bool OffersHttps => _peers.Tls is not null;
@@ -287,7 +293,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 DataFolder = _storage.Folder,
                 ProcessId = Random.Shared.NextInt64(1, long.MaxValue),
                 StartedAt = _clocks.Hybrid.Next(),
-                Seeds = _settings.SeedNodes,
+                Seeds = Seeds ?? _settings.SeedNodes,
                 Expect = _settings.BootstrapExpect,
                 Shards = _settings.Shards,
                 Replicas = _settings.Replicas,

@@ -285,6 +285,9 @@ public sealed partial class ShardStore : IDisposable
     public ulong ScanCommitted(ulong cursor, int count, List<ValueLocation> found, int space = 0) =>
         _state.Directory.Space(space)?.Scan(cursor, count, found) ?? 0;
 
+    /// <summary>Like <see cref="ScanCommitted"/>, for one bucket of the system keys.</summary>
+    internal ulong ScanSystemKeys(ulong cursor, List<ValueLocation> found) => _state.Directory.SystemKeys?.Scan(cursor, 0, found) ?? 0;
+
     /// <summary>Like <see cref="ScanCommitted"/>, for the garbage markers.</summary>
     public ulong ScanMarkers(ulong cursor, int count, List<ValueLocation> found) =>
         _state.Directory.Markers?.Scan(cursor, count, found) ?? 0;

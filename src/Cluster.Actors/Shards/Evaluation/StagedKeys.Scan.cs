@@ -48,6 +48,41 @@ internal sealed partial class StagedKeys
         return next == 0 ? 0 : CursorAt(next);
     }
 
+    /// <summary>A worker holds the shard, so it takes only the bucket whose names are on disk.</summary>
+    ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names)
+    {
+        const int StepsOfName = 20, StepsAim = 20_000;
+        SeeAllPending();
+        var (given, found, steps) = (ScanCursor.Of(cursor), new List<ValueLocation>(), 0);
+        ulong from = cursor == CursorAt(given.Position) ? (ulong)given.Position << 32 : 0, next = from;
+        do
+        {
+            var (bucket, before) = (next, names.Length);
+            found.Clear();
+            do next = _store.ScanSystemKeys(next, found);
+            while ((next >> 32) % ScanCursor.PositionStep != 0);
+            steps += 1 + found.Count;
+            foreach (var location in found)
+            {
+                if (location.ValueLength(0) > bytesMax) continue;
+                if (ReadName(location) != ValueReadOutcome.Copied)
+                {
+                    if (bucket == from && _view != KeyView.Frozen) throw new CommandInterruptedException();
+                    names.Truncate(before);
+                    return bucket == from
+                        ? throw new CommandLimitException("TRYAGAIN a merge has moved a key")
+                        : CursorAt((uint)(bucket >> 32));
+                }
+
+                AddName(_name.Span, names);
+                steps += StepsOfName;
+            }
+        }
+        while (next != 0 && steps < StepsAim && _view != KeyView.Frozen);
+
+        return next == 0 ? 0 : CursorAt((uint)(next >> 32));
+    }
+
     private static void AddName(ReadOnlySpan<byte> key, ByteBuffer names)
     {
         var name = SpaceKeys.NameOf(key);

@@ -143,6 +143,8 @@ internal sealed partial class StagedKeys : IStagedKeys
         return missing;
     }
 
+    void IStagedKeys.DismissInterruption() => TakeMissing()?.Release();
+
     public long ToTimeOfDay(long clusterTime) => _clock.ToTimeOfDay(clusterTime);
 
     public long ExpiryOf(long time)

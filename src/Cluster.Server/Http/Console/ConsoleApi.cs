@@ -37,6 +37,7 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Get, "/api/load/large-keys", Replying(large.GetAsync), Right.Keys),
             new(Get, "/api/keys", Replying(keys.ListAsync), Right.Keys),
             new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
+            .. JournalEndpoint.Routes(resp),
             new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
             new(Get, "/api/archive/changes", Replying(request => Archive.ChangesAsync(request)), Right.Keys),
             new(Get, "/api/archive/value", Replying(request => Archive.ValueAsync(request)), Right.Keys),

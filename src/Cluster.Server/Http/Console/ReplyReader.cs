@@ -10,6 +10,9 @@ namespace Cluster.Node.Http;
 /// <param name="Omitted">The bytes or items that were left out at its end.</param>
 internal sealed record CommandReply(string Type, string? Text = null, CommandReply[]? Items = null, long? Omitted = null)
 {
+    /// <summary>In place of a string's text, if the reader is <see cref="ReplyReader.Unbounded"/>.</summary>
+    internal byte[]? Bytes { get; init; }
+
     public long ToNumber() => long.Parse(Text!, CultureInfo.InvariantCulture);
 
     /// <exception cref="RequestRefusedException">It is an error.</exception>
@@ -29,8 +32,12 @@ internal sealed class ReplyReader(PipeReader input, long budgetBytes = 4 << 20)
 {
     public const int StringBytesMax = 16 << 10;
 
+    /// <summary>The budget for commands that bound their replies themselves.</summary>
+    public const long Unbounded = long.MaxValue;
+
     private const int DepthMax = 16, BytesPerItem = 64, HeaderBytesMax = 32;
 
+    private readonly bool _isUnbounded = budgetBytes == Unbounded;
     private long _budget = budgetBytes;
 
     /// <exception cref="EndOfStreamException">The connection has ended.</exception>
@@ -44,8 +51,10 @@ internal sealed class ReplyReader(PipeReader input, long budgetBytes = 4 << 20)
         if (length < 0) return new("nil");
         if (line[0] == '$')
         {
-            byte[] start = new byte[Math.Min(length, depth == 0 && _budget > 0 ? StringBytesMax : ConsoleRequest.KeyBytesMax)];
+            long kept = _isUnbounded ? length : depth == 0 && _budget > 0 ? StringBytesMax : ConsoleRequest.KeyBytesMax;
+            byte[] start = new byte[Math.Min(length, kept)];
             await TakeAsync(length + 2, start, cancellation).ConfigureAwait(false);
+            if (_isUnbounded) return new("string") { Bytes = start };
             _budget -= start.Length;
             return new("string", ByteText.Of(start), Omitted: length > start.Length ? length - start.Length : null);
         }

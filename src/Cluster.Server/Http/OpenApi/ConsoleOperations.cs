@@ -9,6 +9,7 @@ internal static class ConsoleOperations
     private static readonly ApiField Database = Number("db", "The database. The default is 0.");
     private static readonly ApiField Key = Text("key", @"A key, with the escapes \\, \n, \r, \t and \xHH. Replies use them too.");
     private static readonly ApiField Cursor = Text("cursor", "The field next of the reply before.");
+    private static readonly ApiField Journal = Text("journal", "A journal's name.").Required();
     private static readonly ApiField NodeName = Text("node", "A node's name or id.").Required();
     private static readonly ApiField Record = Number("lsn", "The state after this record of the key's shard.").Required();
     private static readonly ApiField RecordShard = Number("shard", "The record's shard. The default is the one that has the key now.");
@@ -24,6 +25,12 @@ internal static class ConsoleOperations
             "listKeys", "A page of the keys that the caller may read", Of<KeyListDocument>(),
             Database, Text("match", "A glob pattern."), Text("type", "Only keys of this type."), Cursor),
         "GET /api/keys/value" => new("getValue", "A part of a key's value", Of<ValueDocument>(), Database, Key.Required(), Cursor),
+        "GET /api/journals" => new("listJournals", "The journals that the caller may read", Of<JournalsDocument>()),
+        "DELETE /api/journals" => new("dropJournal", "Delete all of a journal", Of<CommandReply>(), Journal),
+        "GET /api/journals/ids" => new("listPersistenceIds", "A page of a journal's ids", Of<JournalIdsDocument>(), Journal, Cursor),
+        "GET /api/journals/events" => new(
+            "listEvents", "A page of an id's events", Of<JournalEventsDocument>(),
+            Journal, Text("id", "A persistence id, with the escapes of a key.").Required(), Number("from", "The first sequence number.")),
         "POST /api/commands" => new("runCommands", "Run Redis commands as the caller", Of<CommandsDocument>(), Database)
         {
             Request = Of<CommandsRequest>(),

@@ -31,6 +31,7 @@ internal sealed partial class CommandRouter
     {
         bool isOwn = command.Group is CommandGroup.Journal or CommandGroup.Import;
         if (!TryLevel(isOwn ? FeatureLevels.PeerRequests : FeatureLevels.Collections)) return;
+        if (JournalCommands.NeedsLevel8(command) && !TryLevel(FeatureLevels.ClusterState)) return;
         if (command.Group == CommandGroup.Journal && Database != 0)
         {
             Fail("ERR the journal is reached only through database 0"u8);

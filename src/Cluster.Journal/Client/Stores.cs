@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.DependencyInjection;
+
+namespace Akka.Persistence.Replicated;
+
+/// <summary>The stores of an ActorSystem, which end with it. Plugins with equal settings share one.</summary>
+internal sealed class Stores : IExtension
+{
+    private readonly CancellationTokenSource _life = new();
+    private readonly ConcurrentDictionary<object, Store> _stores = new();
+    private readonly StoreSettings.LocalEndpoint? _local;
+    private readonly Config _common;
+
+    private Stores(ExtendedActorSystem system)
+    {
+        var services = system.Settings.Setup.Get<DependencyResolverSetup>();
+        _local = services.HasValue ? services.Value.DependencyResolver.GetService<StoreSettings.LocalEndpoint>() : null;
+        _common = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration()).GetConfig(StoreSettings.Path);
+        if (_common.AsEnumerable().Select(setting => setting.Key).Except(StoreSettings.Keys).FirstOrDefault() is { } unknown)
+            throw new ConfigurationException($"{StoreSettings.Path}.{unknown}: there is no such setting");
+        system.RegisterOnTermination(_life.Cancel);
+    }
+
+    /// <summary>Whether akka.persistence.replicated leads to a cluster by itself.</summary>
+    public bool HasCommon => _local is not null || _common.GetStringList("endpoints").Count > 0;
+
+    public static Stores Of(ActorSystem system) => system.WithExtension<Stores, Provider>();
+
+    public Store For(string path, Config section)
+    {
+        bool hasOwn = StoreSettings.Keys.Any(section.HasPath);
+        var config = hasOwn ? section.WithFallback(_common) : _common;
+        var settings = new StoreSettings(config, _local, hasOwn ? path : StoreSettings.Path);
+        var key = (settings.Place, settings.User, settings.Password, settings.Tls, config.GetString("tls-authority"), settings.Timeout);
+        return _stores.GetOrAdd(key, _ => new Store(settings, _life.Token));
+    }
+
+    private sealed class Provider : ExtensionIdProvider<Stores>
+    {
+        public override Stores CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

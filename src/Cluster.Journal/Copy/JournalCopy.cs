@@ -1,0 +1,132 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Persistence.Journal;
+
+namespace Akka.Persistence.Replicated;
+
+/// <summary>
+/// Copies persistence ids from another plugin. Akka shows only what a recovery gets, not what is stored. So each event and snapshot is
+/// recovered from its new bytes, and compared with the old one, before it is written.
+/// </summary>
+internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, string? snapshotStoreId)
+{
+    private const int PageEvents = 1000, NamedMax = 20;
+
+    /// <summary>Marks the copied events, so that a second run can tell them from an actor's.</summary>
+    private const string Writer = "copy";
+
+    private readonly OldPlugins _old = new(system, journalId);
+    private readonly PluginSection _journal = new(system, ReplicatedPersistence.JournalId);
+    private readonly PluginSection _snapshots = new(system, ReplicatedPersistence.SnapshotStoreId);
+    private readonly EventAdapters _adapters = Persistence.Instance.Apply(system).AdaptersFor(ReplicatedPersistence.JournalId);
+    private readonly PayloadCodec _codec = PluginSection.CodecOf(system, ReplicatedPersistence.JournalId, PluginSection.JournalFallback);
+    private readonly PayloadCodec _snapshotCodec =
+        PluginSection.CodecOf(system, ReplicatedPersistence.SnapshotStoreId, PluginSection.SnapshotFallback);
+
+    private long _copied;
+
+    public async Task<long> CopyAsync(HashSet<string> ids, CancellationToken cancellation)
+    {
+        ConcurrentDictionary<string, string> unproven = new();
+        await _old.StartAsync(snapshotStoreId, cancellation).ConfigureAwait(false);
+        var (listed, unlisted) = await Task.Run(() => SqlPluginIds.Read(system.Settings.Config, journalId, snapshotStoreId), cancellation)
+            .ConfigureAwait(false);
+        if (ids.IsSupersetOf(listed)) ids.UnionWith(unlisted);
+        foreach (string id in unlisted.Except(ids)) unproven[id] = "it has no events, so queries do not list it. Add it to the ids.";
+        var limits = new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellation };
+        await Parallel.ForEachAsync(ids, limits, async (id, stop) =>
+        {
+            try
+            {
+                await CopyEventsAsync(id, stop);
+                if (snapshotStoreId is not null) await CopySnapshotAsync(id, stop);
+            }
+            catch (Exception failure) when (failure is not (IOException or OperationCanceledException or TimeoutException))
+            {
+                unproven[id] = failure.GetBaseException().Message;
+            }
+        }).ConfigureAwait(false);
+        if (unproven.IsEmpty) return _copied;
+
+        var lines = unproven.Keys.Order(StringComparer.Ordinal).Take(NamedMax).Select(id => $"\n'{id}' is not copied: {unproven[id]}");
+        var refusal = new InvalidOperationException($"Of the ids, {unproven.Count} might recover another state.{string.Concat(lines)}");
+        foreach (var (id, reason) in unproven) refusal.Data[id] = reason;
+        throw refusal;
+    }
+
+    private static void Require(bool isMet, string otherwise)
+    {
+        if (!isMet) throw new InvalidOperationException(otherwise);
+    }
+
+    private async Task CopyEventsAsync(string id, CancellationToken cancellation)
+    {
+        const string Changed = "an actor has changed it in the replicated journal already.";
+        const string Outdated = "an earlier copy differs. Drop the journal, and copy again.";
+        var (partition, series) = (await _journal.PartitionAsync(id), SeriesNames.Events(id));
+        long stored = await partition.HighestAsync(id), highest = long.MaxValue, previous = 0, deleted = 0;
+        var newest = await partition.ReadAsync(series, stored, stored).FirstOrDefaultAsync(cancellation);
+        Require(newest is null || StoredEvent.Read(newest[0]).Writer == Writer, Changed);
+        for (long first = 1, oldest = long.MaxValue; first <= highest; first += PageEvents)
+        {
+            long last = first + PageEvents - 1;
+            (var events, highest) = await _old.ReplayAsync(id, first, last, cancellation);
+            var copies = await partition.ReadAsync(series, first, Math.Min(last, stored)).SelectMany(page => page)
+                .ToDictionaryAsync(entry => entry.Number, StoredEvent.Read, cancellationToken: cancellation);
+            var tags = events.Exists(one => one.SequenceNr > stored) ? await _old.TagsAsync(id, first, last, cancellation) : null;
+            List<EventWrite> writes = [];
+            foreach (var @event in events)
+            {
+                Require(@event.SequenceNr > previous, "several events have one number. Unbind the adapter that splits them for the copy.");
+                (previous, oldest) = (@event.SequenceNr, Math.Min(oldest, @event.SequenceNr));
+                if (previous > stored) EventWrite.Of(id, [Adapt(@event, tags![previous])], _codec).AddTo(writes);
+                else if (!copies.Remove(previous, out var copy)) throw new InvalidOperationException(Changed);
+                else Require(!copy.IsGap && Recovers(copy.Payload, copy.Manifest, @event.Payload), Outdated);
+            }
+
+            deleted = copies.Where(copy => !copy.Value.IsGap).Select(copy => copy.Key).Append(deleted).Max();
+            Require(deleted < oldest && stored <= highest, Outdated);
+            foreach (var write in writes) await partition.Appender.AppendAsync(write);
+            Interlocked.Add(ref _copied, writes.Sum(write => write.Count));
+        }
+
+        await partition.DeleteAsync(id, deleted);
+        // The numbers of deleted events stay used.
+        if (Math.Max(stored, previous) < highest)
+            await partition.Appender.AppendAsync(EventWrite.Of(id, [new Persistent("", highest, id, writerGuid: Writer)], codec: null));
+    }
+
+    private async Task CopySnapshotAsync(string id, CancellationToken cancellation)
+    {
+        var latest = await _old.LoadAsync(snapshotStoreId!, id, cancellation);
+        var snapshots = new StoredSnapshots(await _snapshots.PartitionAsync(id), id);
+        var own = await snapshots.FindAsync(SnapshotSelectionCriteria.Latest).FirstOrDefaultAsync(cancellation);
+        bool isNoNewer = own is null || own.Number < latest?.Metadata.SequenceNr
+            || (own.Number == latest?.Metadata.SequenceNr && own.Timestamp <= latest.Metadata.Timestamp);
+        Require(isNoNewer, "it has a snapshot that the old store lacks. If no actor has saved that, drop the journal and copy again.");
+        if (latest is null) return;
+        var bytes = _snapshotCodec.Encode(latest.Snapshot);
+        Require(SameState.Holds(latest.Snapshot, _snapshotCodec.Read(new Entry(0, bytes))), "its serializer changes the snapshot.");
+        await snapshots.SaveAsync(latest.Metadata, bytes);
+    }
+
+    private Persistent Adapt(IPersistentRepresentation @event, IEnumerable<string> tags)
+    {
+        var adapter = _adapters.Get(@event.Payload.GetType());
+        // A manifest describes the stored form, which a read adapter may have replaced.
+        string manifest = adapter.Manifest(@event.Payload) is { Length: > 0 } own ? own : _old.HasAdapters ? "" : @event.Manifest ?? "";
+        object payload = adapter.ToJournal(@event.Payload);
+        if (payload is Tagged tagged) (payload, tags) = (tagged.Payload, tags.Concat(tagged.Tags));
+        if (!Recovers(new Entry(0, _codec.Encode(payload)), manifest, @event.Payload))
+        {
+            throw new InvalidOperationException($"a read adapter or its serializer would change the event {@event.SequenceNr}. "
+                + "Unbind the adapters of both journals for the copy.");
+        }
+
+        return new Persistent(
+            new Tagged(payload, tags), @event.SequenceNr, manifest: manifest, writerGuid: Writer, timestamp: @event.Timestamp);
+    }
+
+    private bool Recovers(Entry bytes, string manifest, object expected) => _codec.Read(bytes) is var payload
+        && _adapters.Get(payload.GetType()).FromJournal(payload, manifest).Events.ToList() is [var only] && SameState.Holds(expected, only);
+}

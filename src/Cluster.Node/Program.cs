@@ -1,3 +1,11 @@
 using Cluster.Node.CommandLine;
+using Cluster.Node.CommandLine.Journals;
+
+// SQL Server's driver needs cultures. The runtime reads these switches once, before its first use of one.
+if (Array.Exists(args, argument => argument.StartsWith(SqlDatabase.SqlServer, StringComparison.Ordinal)))
+{
+    AppContext.SetSwitch("System.Globalization.Invariant", false);
+    AppContext.SetSwitch("System.Globalization.PredefinedCulturesOnly", false);
+}
 
 return await StandardStreams.RunAsync(() => ClusterProgram.RunAsync(args, Console.Out, Console.Error));

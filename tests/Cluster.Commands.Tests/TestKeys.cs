@@ -82,9 +82,12 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
         ? new StoredKey(true, found.Tag, found.Value.Length, found.ExpiresAt, _versions[Text(key)])
         : default;
 
+    public Func<string, bool>? IsOnDisk { get; set; }
+
     public bool TryRead(ReadOnlySpan<byte> key, ByteBuffer to)
     {
         if (!_keys.TryGetValue(Text(key), out var found)) return false;
+        if (IsOnDisk?.Invoke(Text(key)) == true) throw new CommandInterruptedException();
         to.Append(Borrow(key, 0, found.Value.Length));
         return true;
     }

@@ -21,6 +21,8 @@ internal sealed class Application(IEnumerable<string> endpoints, string hocon = 
         {{hocon}}
         """).WithFallback(ReplicatedPersistence.DefaultConfiguration()));
 
+    public string Name => Store.Of(System).Settings.Name;
+
     public ReplicatedReadJournal Queries => System.ReadJournalFor<ReplicatedReadJournal>(ReplicatedReadJournal.Identifier);
 
     public static Task<Recorder.Handle> RecoverAsync(ActorSystem system, string id, Recovery? recovery = null, string plugin = "")

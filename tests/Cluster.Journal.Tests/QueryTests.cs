@@ -146,6 +146,43 @@ public class QueryTests(SharedNode shared)
         Task HasConnectionsAsync(int count) => Client.EventuallyAsync(async () => Assert.Equal(count, relay.Connections));
     }
 
+    [Theory]
+    [InlineData(1300)]
+    [InlineData(1_790_000_000_000)]
+    [InlineData(639_000_000_000_000_000)]
+    [InlineData(1_790_000_000L << 32)]
+    public async Task An_offset_of_another_plugin_is_refused(long offset)
+    {
+        await using var app = shared.Start();
+        await app.PersistAsync("a", "x#t");
+        var failure = await Record.ExceptionAsync(() => app.ListAsync(app.Queries.EventsByTag("t", Offset.Sequence(offset))));
+        Assert.Contains("not of this journal", failure?.Message);
+    }
+
+    [Theory, Trait("Tier", "3")]
+    [InlineData(3400)]
+    public Task Thousands_of_live_queries_share_a_few_connections(int count) => Live_queries_share_a_few_connections(count);
+
+    [Theory]
+    [InlineData(60)]
+    public async Task Live_queries_share_a_few_connections(int count)
+    {
+        using var relay = new Relay(shared.Node);
+        await using var app = new Application([relay.Endpoint], "akka.persistence.replicated.timeout = 1h");
+        var tags = Enumerable.Range(0, count).Select(tag => app.Follow(app.Queries.EventsByTag($"{tag}"))).ToList();
+        await Client.EventuallyAsync(async () => Assert.Equal(3 + 32 + 16, relay.Connections));
+        var (ids, byId) = (app.Follow(app.Queries.PersistenceIds()), app.Follow(app.Queries.EventsByPersistenceId("b", 1, 1)));
+        foreach (string id in (string[])["a", "b"])
+        {
+            await app.PersistAsync(id, [.. Enumerable.Range(0, count).Select(tag => $"{id}#{tag}")]);
+            foreach (var (tag, next) in tags.Index()) Assert.Equal($"{id}#{tag}", (await next()).Event);
+            Assert.Equal(id, await ids());
+        }
+
+        Assert.Equal("b#0", (await byId()).Event);
+        Assert.InRange(relay.Connections, 3, 3 + 32 + 16);
+    }
+
     private static (long Offset, string Id, long Number) Describe(EventEnvelope envelope) =>
         (((Sequence)envelope.Offset).Value, envelope.PersistenceId, envelope.SequenceNr);
 }

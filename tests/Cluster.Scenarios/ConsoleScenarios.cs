@@ -19,7 +19,7 @@ public sealed class ConsoleScenarios
         using var cluster = new ThreeNodes(
             "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
         using var browser = await OpenAsync(cluster);
-        await RunAsync(browser, "overview overview-3", "hostileText", "stores", "deleteKey");
+        await RunAsync(browser, "overview overview-3", "hostileText", "stores", "journals", "deleteKey");
         await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
         await RunAsync(browser, "bringBackByClicks", "administer", "otherOrigin", "signIn");
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 
@@ -12,9 +13,10 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
 {
     private const int PageEvents = 1000, NamedMax = 20;
 
-    /// <summary>Marks the copied events, so that a second run can tell them from an actor's.</summary>
+    /// <summary>Marks the copied events with their source, so that a second run can tell them from an actor's.</summary>
     private const string Writer = "copy";
 
+    private readonly string _writer = $"{Writer} {journalId.Replace("akka.persistence.journal.", "")}";
     private readonly OldPlugins _old = new(system, journalId);
     private readonly PluginSection _journal = new(system, ReplicatedPersistence.JournalId);
     private readonly PluginSection _snapshots = new(system, ReplicatedPersistence.SnapshotStoreId);
@@ -32,6 +34,8 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         var (listed, unlisted) = await Task.Run(() => SqlPluginIds.Read(system.Settings.Config, journalId, snapshotStoreId), cancellation)
             .ConfigureAwait(false);
         if (ids.IsSupersetOf(listed)) ids.UnionWith(unlisted);
+        await foreach (string id in ErasedAsync(ids, cancellation).ConfigureAwait(false))
+            unproven[id] = "the old journal no longer has its events. Add it to the ids, or drop the journal and copy again.";
         foreach (string id in unlisted.Except(ids)) unproven[id] = "it has no events, so queries do not list it. Add it to the ids.";
         var limits = new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellation };
         await Parallel.ForEachAsync(ids, limits, async (id, stop) =>
@@ -59,6 +63,22 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         if (!isMet) throw new InvalidOperationException(otherwise);
     }
 
+    /// <summary>An id that was erased since an earlier copy is missing from the caller's list too.</summary>
+    private async IAsyncEnumerable<string> ErasedAsync(HashSet<string> ids, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        foreach (var partition in (await _journal.StoreAsync().ConfigureAwait(false)).Partitions)
+        {
+            var copies = partition.ReadAsync(SeriesNames.Ids, 0, long.MaxValue).SelectMany(page => page);
+            await foreach (string id in copies.Select(entry => Request.Utf8.GetString(entry.Rest.Span)).Where(id => !ids.Contains(id)))
+            {
+                long last = await partition.HighestAsync(id);
+                if (await partition.ReadAsync(SeriesNames.Events(id), last, last).FirstOrDefaultAsync(cancellation) is [var newest]
+                    && StoredEvent.Read(newest) is { IsGap: false } copy && copy.Writer == _writer
+                    && (await _old.ReplayAsync(id, last, last, cancellation)).Events is []) yield return id;
+            }
+        }
+    }
+
     private async Task CopyEventsAsync(string id, CancellationToken cancellation)
     {
         const string Changed = "an actor has changed it in the replicated journal already.";
@@ -66,7 +86,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         var (partition, series) = (await _journal.PartitionAsync(id), SeriesNames.Events(id));
         long stored = await partition.HighestAsync(id), highest = long.MaxValue, previous = 0, deleted = 0;
         var newest = await partition.ReadAsync(series, stored, stored).FirstOrDefaultAsync(cancellation);
-        Require(newest is null || StoredEvent.Read(newest[0]).Writer == Writer, Changed);
+        Require(newest is null || StoredEvent.Read(newest[0]).Writer.Split(' ')[0] == Writer, Changed);
         for (long first = 1, oldest = long.MaxValue; first <= highest; first += PageEvents)
         {
             long last = first + PageEvents - 1;
@@ -93,7 +113,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         await partition.DeleteAsync(id, deleted);
         // The numbers of deleted events stay used.
         if (Math.Max(stored, previous) < highest)
-            await partition.Appender.AppendAsync(EventWrite.Of(id, [new Persistent("", highest, id, writerGuid: Writer)], codec: null));
+            await partition.Appender.AppendAsync(EventWrite.Of(id, [new Persistent("", highest, id, writerGuid: _writer)], codec: null));
     }
 
     private async Task CopySnapshotAsync(string id, CancellationToken cancellation)
@@ -124,7 +144,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         }
 
         return new Persistent(
-            new Tagged(payload, tags), @event.SequenceNr, manifest: manifest, writerGuid: Writer, timestamp: @event.Timestamp);
+            new Tagged(payload, tags), @event.SequenceNr, manifest: manifest, writerGuid: _writer, timestamp: @event.Timestamp);
     }
 
     private bool Recovers(Entry bytes, string manifest, object expected) => _codec.Read(bytes) is var payload

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
@@ -21,7 +22,10 @@ public sealed class JournalReplayTests : IDisposable
 
     public JournalReplayTests()
     {
-        _kit = new TestKit(_folder.Settings);
+        _kit = new TestKit(_folder.SettingsWith($$"""
+            event-adapters.typed = "{{typeof(AmountAdapter).AssemblyQualifiedName}}"
+            event-adapter-bindings { "System.Text.Json.JsonElement, System.Text.Json" = typed }
+            """));
         var config = _kit.Sys.Settings.Config.GetConfig("cluster.persistence.journal");
         _actor = Akka.Persistence.Persistence.Instance.Apply(_kit.Sys).JournalFor(null);
         _log = PluginLogs.Of(_kit.Sys).For(PluginSettings.Read(config), -2);
@@ -53,6 +57,22 @@ public sealed class JournalReplayTests : IDisposable
 
         Replay("p", _kit.TestActor);
         Assert.All(events, payload => Assert.Equal(payload, _kit.ExpectMsg<ReplayedMessage>(Patience).Persistent.Payload));
+    }
+
+    [Fact]
+    public async Task A_tagged_event_in_plain_JSON_gets_its_type_from_an_adapter_or_fails_the_recovery()
+    {
+        foreach (var (index, payload) in new object[] { new { Amount = 5 }, new { Other = 6 } }.Index())
+        {
+            byte[] json = JsonSerializer.SerializeToUtf8Bytes(new Tagged(payload, ["red"]));
+            string manifest = $"{typeof(Tagged).FullName}, Akka.Persistence";
+            await _log.Write([new EntryBatch($"p{index}", [new EntryContent(1, 0, 1, "w", "", manifest, json)])]);
+        }
+
+        Replay("p1", _kit.TestActor);
+        Assert.Contains("read adapter", _kit.ExpectMsg<ReplayMessagesFailure>(Patience).Cause.Message);
+        Replay("p0", _kit.TestActor);
+        Assert.Equal(5, _kit.ExpectMsg<ReplayedMessage>(Patience).Persistent.Payload);
     }
 
     [Fact]
@@ -102,5 +122,11 @@ public sealed class JournalReplayTests : IDisposable
             Entered.Release();
             Assert.True(MayLeave.Wait(Patience));
         }
+    }
+
+    private sealed class AmountAdapter : IReadEventAdapter
+    {
+        public IEventSequence FromJournal(object evt, string manifest) =>
+            EventSequence.Single(((JsonElement)evt).TryGetProperty("Amount", out var amount) ? amount.GetInt32() : evt);
     }
 }

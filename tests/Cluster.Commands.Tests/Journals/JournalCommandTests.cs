@@ -133,6 +133,75 @@ public class JournalCommandTests
         Assert.Equal(File.ReadLines(Path.Combine(AppContext.BaseDirectory, "fixtures", "journal-v1", "keys.hex")), lines);
     }
 
+    [Fact]
+    public void The_marks_of_a_deletion_and_a_migration_match_the_golden_file()
+    {
+        for (int i = 1; i <= 130; i++) _keys.Run($"journal.append p 0 a 1 {i} 0 x");
+        _keys.Run("journal.trim p a 999");
+        _keys.Run("journal.claim", "q", "", "m1 source");
+        var marks = _keys.Stored.Where(one => JournalKeys.Split(one.Key, out _, out _) is JournalKeys.Deletion or JournalKeys.State);
+        var lines = marks.Select(one => $"{Convert.ToHexString(one.Key)} {Convert.ToHexString(one.Value)}").Order();
+        Assert.Equal(File.ReadLines(Path.Combine(AppContext.BaseDirectory, "fixtures", "journal-v1", "marks.hex")), lines);
+        _keys.Run("journal.delete p a 130");
+        Assert.Single(marks);
+    }
+
+    [Theory]
+    [InlineData("import p m1 a 9 2 0 y")]
+    [InlineData("delete p a 1 m1")]
+    [InlineData("forget p a 8 m1")]
+    [InlineData("save p a 1 1 0 0 1 x m1")]
+    [InlineData("drop p a 1 1 m1")]
+    [InlineData("append p 0 a 1 2 0 y")]
+    [InlineData("trim p a 1")]
+    [InlineData("last ea p")]
+    public void A_migration_shuts_out_applications_and_its_predecessor(string command)
+    {
+        Assert.Equal(":1", _keys.Run("journal.claim", "p", "", "m1"));
+        _keys.Run("journal.import p m1 a 7 1 0 x");
+        Assert.Equal(":1", _keys.Run("journal.claim p m1 m2"));
+        Assert.Equal(":0", _keys.Run("journal.claim p m1 v1"));
+        Assert.Contains("migration", Assert.Throws<CommandLimitException>(() => _keys.Run("journal." + command)).Message);
+    }
+
+    [Fact]
+    public void No_migration_or_late_erasure_gets_a_partition_that_an_application_has_changed()
+    {
+        _keys.Run("journal.claim", "p", "", "v1");
+        _keys.Run("journal.append p 0 a 1 1 0 x");
+        Assert.Equal((":0", ":0"), (_keys.Run("journal.claim p v1 m2"), _keys.Run("journal.claim", "p", "", "m2")));
+        Assert.Throws<CommandLimitException>(() => _keys.Run("journal.erase 0 p"));
+    }
+
+    [Theory]
+    [InlineData("ea")]
+    [InlineData("tt")]
+    public void A_read_from_disk_waits_only_for_the_way_to_its_first_entry(string series)
+    {
+        for (int i = 1; i <= 1000; i++) _keys.Run($"journal.append p 0 a 1 {i} 1 t <{i}>{new string('x', 300)}");
+        var (fetched, all) = (new HashSet<string>(), new System.Text.StringBuilder());
+        string missing = "";
+        _keys.IsOnDisk = key => !fetched.Contains(missing = key);
+        for (long through = 0, waits = 0; through < long.MaxValue; Assert.InRange(waits, 0, 6))
+        {
+            try
+            {
+                string reply = _keys.Run($"journal.read p {series} {through + 1} {long.MaxValue}");
+                (through, waits) = (long.Parse(reply.Split(' ', 3)[1][1..]), 0);
+                all.Append(reply);
+            }
+            catch (CommandInterruptedException)
+            {
+                _keys.Keyspace.Abandon();
+                fetched.Add(missing);
+                waits++;
+            }
+        }
+
+        var numbers = System.Text.RegularExpressions.Regex.Matches($"{all}", @"<(\d+)>x").Select(one => int.Parse(one.Groups[1].Value));
+        Assert.Equal(Enumerable.Range(1, 1000), numbers);
+    }
+
     private static List<(long Number, int Bytes)> Entries(ByteBuffer page)
     {
         List<(long, int)> entries = [];

@@ -57,6 +57,24 @@ const steps = {
     await visitor.audit('slots');
   },
 
+  async journals(visitor) {
+    const plugin = redis.duplicate({ db: 0 });
+    await plugin.call('JOURNAL.APPEND', 'journal:shop:{18}', 0, hostile, 1, 1, 1, 'paid', `\0\0\0\0\x01\x01\0event ${markup}`);
+    plugin.disconnect();
+    await visitor.click('Journals');
+    await visitor.click('shop');
+    await visitor.click(/onerror/);
+    await visitor.sees(`event ${markup}`);
+    await visitor.audit('journal-events');
+    await visitor.click('Journals');
+    await visitor.click('Drop shop');
+    await visitor.page.getByLabel('Type its name').fill('shop');
+    await visitor.audit('journal-drop');
+    await visitor.page.getByRole('dialog').getByRole('button', { name: 'Drop' }).click();
+    await visitor.sees('No journals');
+    await visitor.click('Close');
+  },
+
   async deleteKey(visitor) {
     await visitor.click('Keys');
     await visitor.page.getByLabel('Database').selectOption('3');

@@ -49,6 +49,16 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
         ]);
     }
 
+    public async Task StopAsync()
+    {
+        _process!.Send(Signal.Terminate);
+        Xunit.Assert.Equal(0, await _process.ExitCodeAsync());
+        await KillAsync();
+    }
+
+    public Task IsHealthyAsync() => Poll.UntilAsync(
+        $"{name} is healthy", async () => await _http.GetStringAsync(Url("health")) is not "Healthy" and var text ? text : null, Poll.Seldom);
+
     public async Task KillAsync()
     {
         if (Runs) await _process!.KillAsync();

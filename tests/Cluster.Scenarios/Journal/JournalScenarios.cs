@@ -8,6 +8,9 @@ namespace Cluster.Scenarios.Journal;
 [Trait("Tier", "3"), Collection(nameof(Alone))]
 public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
 {
+    /// <summary>For a scenario without faults, in which a busy machine must down no instance.</summary>
+    private const string Patient = "--Hocon=akka.cluster.failure-detector.acceptable-heartbeat-pause = 30s";
+
     private readonly Folder _folder = new();
     private readonly List<BankInstance> _all = [];
     private int _downed;
@@ -54,6 +57,53 @@ public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
         Assert.True(runs.Count > partitions + 1, "the projection has not moved");
         Assert.All(runs.Zip(runs.Skip(1)), pair => Assert.True(pair.First.To <= pair.Second.From, $"two projections: {pair}"));
         output.WriteLine($"{load.Acknowledged} acknowledged, {stored.Length} stored, {runs.Count} projections, {_downed} other restarts");
+    }
+
+    [Fact]
+    public async Task No_deposit_is_lost_from_3_to_5_to_2_instances_and_back_and_in_a_rolling_deployment()
+    {
+        for (int place = 0; place < 5; place++) Add($"bank-{place}", Host.Loopback);
+        foreach (var founder in _all[..3]) Start(founder, _all[..3]);
+        await Task.WhenAll(_all[..3].Select(one => one.IsHealthyAsync()));
+        await using var load = new DepositLoad([.. _all]);
+        await StepAsync("founded");
+        await JoinAsync(3, 4);
+        foreach (int place in (int[])[4, 3, 2]) await StopAsync(place);
+        await JoinAsync(2, 3, 4);
+        foreach (int place in (int[])[4, 3]) await StopAsync(place);
+        for (int place = 0; place < 3; place++)
+        {
+            await StopAsync(place);
+            await JoinAsync(place);
+        }
+
+        await load.DisposeAsync();
+        await Task.WhenAll(_all[..3].Select(one => one.KillAsync()));
+        foreach (var founder in _all[..3]) Start(founder, _all[..3]);
+        long[] stored = await load.VerifyAsync(_all[0]);
+        await _all[0].HasTotalsAsync(stored);
+        output.WriteLine($"{load.Acknowledged} acknowledged, {stored.Length} stored");
+
+        static void Start(BankInstance instance, IEnumerable<BankInstance> seeds) => instance.Start([.. seeds], Patient);
+
+        async Task JoinAsync(params int[] places)
+        {
+            foreach (int place in places) Start(_all[place], _all[..3].OrderBy(seed => seed == _all[place]));
+            await Task.WhenAll(places.Select(place => _all[place].IsHealthyAsync()));
+            await StepAsync($"started {string.Join(", ", places)}");
+        }
+
+        async Task StopAsync(int place)
+        {
+            await _all[place].StopAsync();
+            await StepAsync($"stopped {place}");
+        }
+
+        async Task StepAsync(string step)
+        {
+            await load.ProgressesAsync();
+            output.WriteLine($"{DateTime.UtcNow:T} {step}: {_all.Count(one => one.Runs)} instances, {load.Acknowledged} deposits");
+        }
     }
 
     [Fact]

@@ -72,6 +72,10 @@ call("getPastValue", key="k", lsn=archived[0]["lsn"])
 call("restoreKey", key="k", lsn=archived[0]["lsn"], replace="true")
 call("probeStoppable", status=503)
 call("previewDrain", node="one")
+call("runCommands", {"commands": [r'JOURNAL.APPEND journal:j:{18} 0 a 1 1 0 "\x00\x00\x00\x00\x01\x01\x00x"']})
+assert call("listJournals")["journals"] and call("listPersistenceIds", journal="j")["ids"]
+assert call("listEvents", journal="j", id="a")["events"]
+call("dropJournal", journal="j")
 call("drainNode", node="one", status=400)
 call("endDrain", node="one")
 call("transferShard", shard=0, node="one")

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Data.Common;
+using System.Net.Sockets;
 using Akka.Configuration;
 using Akka.Persistence.Replicated;
 using Cluster.Node.Configuration;
@@ -61,7 +62,7 @@ internal static class MigrateVerb
             console.Output.WriteLine("stopped: the next run goes on from here, and one without --follow finishes");
             return ExitCode.Interrupted;
         }
-        catch (Exception e) when (e is DbException or IOException or InvalidDataException)
+        catch (Exception e) when (e is DbException or IOException or InvalidDataException or NotSupportedException or SocketException)
         {
             console.Error.WriteLine($"cluster: {(e is IOException ? "" : "the source: ")}{e.Message.ReplaceLineEndings(" ")}");
             return ExitCode.Failed;

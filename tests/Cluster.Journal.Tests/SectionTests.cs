@@ -1,0 +1,114 @@
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace Cluster.Journal.Tests;
+
+[Collection(nameof(SharedNode))]
+public class SectionTests(SharedNode shared)
+{
+    private const string Hyperion = """
+        akka.actor.serializers.hyperion = "Akka.Serialization.HyperionSerializer, Akka.Serialization.Hyperion"
+        akka.actor.serialization-bindings { "System.Object" = hyperion }
+        """;
+
+    private readonly string _name = $"n{Guid.NewGuid():N}";
+
+    [Fact]
+    public async Task The_applications_serializer_holds_and_events_in_JSON_stay_readable()
+    {
+        string hocon = $"{Hyperion}\nakka.persistence.replicated.name = {_name}\n";
+        await using Application json = shared.Start(hocon + "akka.persistence.journal.replicated.serializer = json"), app = shared.Start(hocon);
+        await json.PersistAsync("a", Money.Of(10));
+        await app.PersistAsync("a", Money.Of(20));
+        var actor = await app.RecoverAsync("a");
+        Assert.Equal(["0", "20"], actor.Events.Select(one => $"{one}"));
+        await actor.SaveAsync(new[] { Money.Of(30) });
+        Assert.True(SameState.Holds(new[] { Money.Of(30) }, (await app.RecoverAsync("a")).Snapshot!));
+        Assert.False(SameState.Holds(new[] { Money.Of(30) }, new[] { Money.Of(0) }));
+    }
+
+    [Fact]
+    public async Task Each_section_has_its_own_events_snapshots_and_queries()
+    {
+        await using var app = shared.Start(Section("red") + Section("blue"));
+        await app.PersistAsync("a", "common");
+        var red = await app.RecoverAsync("a", plugin: "red");
+        await red.PersistAsync("not+split");
+        await red.SaveAsync("red");
+        Assert.True(await app.RecoverAsync("a", plugin: "blue") is { Snapshot: null, Highest: 0 });
+        Assert.True(await app.RecoverAsync("a") is { Snapshot: null, Events: ["common"] });
+        var queries = app.System.ReadJournalFor<ReplicatedReadJournal>("red.query");
+        Assert.Equal("not+split", Assert.Single(await app.ListAsync(queries.CurrentAllEvents())).Event);
+    }
+
+    [Fact]
+    public async Task A_section_keeps_what_release_0_3_0_stored_in_the_common_journal_unless_it_is_separate()
+    {
+        foreach (string command in File.ReadLines(Node.Tests.Repository.Path("tests", "fixtures", "journal-v1", "plugin.txt")))
+            await shared.Node.CallAsync(command.Replace("golden", _name));
+        await using var app = shared.Start(
+            $"akka.persistence.replicated.name = {_name}\n{Section("red")}{Section("blue", "separate = on")}");
+        await app.PersistAsync("new", "x");
+        Assert.True(await app.RecoverAsync("all", plugin: "red") is { Snapshot: byte[], Events: ["two"] });
+        Assert.True(await app.RecoverAsync("all", plugin: "blue") is { Snapshot: null, Highest: 0 });
+    }
+
+    [Fact]
+    public async Task An_unknown_key_and_a_foreign_write_plugin_are_named()
+    {
+        await using var app = shared.Start(
+            $"akka.loglevel = WARNING\n{Section("red", "nmae = x")}red.query.write-plugin = akka.persistence.journal.inmem");
+        using var log = Inbox.Create(app.System);
+        app.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Warning));
+        await app.RecoverAsync("a", plugin: "red");
+        Assert.Contains(".nmae has no effect", $"{await log.ReceiveAsync(Client.Patience)}");
+        Assert.Throws<ConfigurationException>(() => app.System.ReadJournalFor<ReplicatedReadJournal>("red.query"));
+    }
+
+    [Fact]
+    public async Task Akka_Hosting_gives_the_sections_of_HOCON_and_can_leave_the_default_plugin_alone()
+    {
+        const string serializer = "akka.persistence.journal.red.serializer = bytes";
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddHealthChecks();
+        builder.Services.AddAkka("test", akka => akka.AddHocon(serializer, HoconAddMode.Prepend)
+            .WithReplicatedPersistence(options => (options.IsDefaultPlugin, options.Name) = (false, _name))
+            .WithReplicatedPersistence(options => options.PluginIdentifier = "red")
+            .AddHocon($"akka.persistence.replicated.endpoints = [\"{shared.Node.Endpoint}\"]", HoconAddMode.Prepend));
+        using var host = builder.Build();
+        await host.StartAsync();
+        var system = host.Services.GetRequiredService<ActorSystem>();
+        Assert.EndsWith("inmem", Akka.Persistence.Persistence.Instance.Apply(system).JournalFor("").Path.Name);
+        var hocon = ConfigurationFactory.ParseString(serializer).WithFallback(ReplicatedPersistence.PluginConfiguration("red"));
+        foreach (string path in ((string[])["journal", "snapshot-store", "query.journal"]).Select(kind => $"akka.persistence.{kind}.red"))
+            Assert.Equal(Lines(hocon.GetConfig(path)), Lines(system.Settings.Config.GetConfig(path)));
+        var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(4, health.Entries.Count);
+        await host.StopAsync();
+
+        static IEnumerable<string> Lines(Config section) =>
+            section.AsEnumerable().Where(one => one.Key != "auto-initialize").Select(one => $"{one.Key} = {one.Value}").Order();
+    }
+
+    private string Section(string plugin, string more = "") => $$"""
+        {{plugin}} {
+          journal { class = "{{typeof(ReplicatedJournal).FullName}}, Cluster.Journal", name = {{_name + plugin}}, {{more}} }
+          snapshot-store { class = "{{typeof(ReplicatedSnapshotStore).FullName}}, Cluster.Journal", name = {{_name + plugin}}, {{more}} }
+          query { class = "{{typeof(ReadJournalProvider).FullName}}, Cluster.Journal", write-plugin = {{plugin}}.journal }
+        }
+
+        """;
+
+    public sealed class Money
+    {
+        private long _cents;
+
+        public static Money Of(long cents) => new() { _cents = cents };
+
+        public override string ToString() => $"{_cents}";
+    }
+}

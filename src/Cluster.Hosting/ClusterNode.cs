@@ -65,7 +65,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
 
     /// <summary>Null once a deployment may go on. A later stop of another node does not count, or all would be unhealthy.</summary>
     internal string? UnhealthyBecause =>
-        NotReadyBecause ?? Host!.Health.NotServingBecause ?? (_awaitsReplicas ? Host.Health.NotReplicatedBecause : null);
+        NotReadyBecause ?? Host!.Health.NotServingBecause ?? (_awaitsReplicas ? Host.Health.NotReplicatedBecause ?? "starting" : null);
 
     /// <summary>Gives the application's ActorSystem, for its Akka.Discovery.</summary>
     internal Func<Akka.Actor.ActorSystem?>? Application { private get; init; }
@@ -171,10 +171,10 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
             if ((_options.LeaveOnShutdown || _isHandedOver) && Host?.Ready.IsCompleted == true && !_running.IsCancellationRequested)
                 await DepartAsync(LeaveIfSpareAsync, cancellation, staysOnFailure: false).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or ClusterNodeException)
+        catch (Exception e)
         {
             Log.LogWarning("the node stops as a member: {Cause}. If it does not return, run `cluster drain` and `cluster forget` for it",
-                e is ClusterNodeException ? e.Message : "the host's ShutdownTimeout has passed");
+                e is OperationCanceledException ? "the host's ShutdownTimeout has passed" : e.Message);
             cancellation = CancellationToken.None;
         }
 

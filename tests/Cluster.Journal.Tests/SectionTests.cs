@@ -21,7 +21,8 @@ public class SectionTests(SharedNode shared)
     public async Task The_applications_serializer_holds_and_events_in_JSON_stay_readable()
     {
         string hocon = $"{Hyperion}\nakka.persistence.replicated.name = {_name}\n";
-        await using Application json = shared.Start(hocon + "akka.persistence.journal.replicated.serializer = json"), app = shared.Start(hocon);
+        await using var json = shared.Start(hocon + "akka.persistence.journal.replicated.serializer = json");
+        await using var app = shared.Start(hocon);
         await json.PersistAsync("a", Money.Of(10));
         await app.PersistAsync("a", Money.Of(20));
         var actor = await app.RecoverAsync("a");

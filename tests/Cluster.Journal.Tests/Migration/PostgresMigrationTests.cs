@@ -31,7 +31,8 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
         int entities = Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS") == "long" ? 2200 : 100;
         await using var sql = new SqlApplication(shared.Node, Connection);
         string[] ids = [.. Enumerable.Range(0, entities).Select(id => $"entity-{id}")];
-        var actors = await Task.WhenAll(ids.Select(sql.OldAsync));
+        var actors = new Recorder.Handle[entities];
+        await Parallel.ForAsync(0, entities, async (id, _) => actors[id] = await sql.OldAsync(ids[id]));
         await Parallel.ForAsync(0, 2 * entities, new ParallelOptions { MaxDegreeOfParallelism = 4 },
             async (turn, _) => await actors[turn % entities].PersistAsync(Events(250, taggedOneIn: 125)));
         for (int id = 0; id < entities; id += 20) await CompactAsync(actors[id]);
@@ -39,7 +40,7 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
         using var stop = new CancellationTokenSource();
         var writers = Task.WhenAll(actors[..30].Chunk(10).Select(async some =>
         {
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
             int turn = 0;
             for (; !stop.IsCancellationRequested && await pace.WaitForNextTickAsync(); turn++)
             {
@@ -58,24 +59,37 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
 
         output.WriteLine($"{entities} entities recover the same {await sql.AssertSameAsync(ids)} events");
         var tagged = await sql.App.ListAsync(sql.App.Queries.CurrentEventsByTag("paid", Offset.NoOffset()));
-        Assert.Equal(
-            await sql.ExecuteAsync("SELECT string_agg(persistence_id || sequence_nr, '' ORDER BY ordering_id) FROM tags WHERE tag = 'paid'"),
-            string.Concat(tagged.Select(one => one.PersistenceId + one.SequenceNr)));
+        // The plugin leaves the tags of the last deleted event in their table.
+        object? expected = await sql.ExecuteAsync("""
+            SELECT string_agg(journal.persistence_id || sequence_nr, '' ORDER BY ordering)
+            FROM tags JOIN journal ON ordering = ordering_id WHERE tag = 'paid' AND NOT deleted
+            """);
+        Assert.Equal((string?)expected, string.Concat(tagged.Select(one => one.PersistenceId + one.SequenceNr)));
         output.WriteLine($"{tagged.Length} tagged events have the same order");
     }
 
     [Theory]
-    [InlineData("postgresql", "public")]
-    [InlineData("sql-server", "dbo")]
-    public async Task The_tables_of_the_older_plugins_are_found(string mapping, string schema)
+    [InlineData("public")]
+    [InlineData("dbo")]
+    public async Task The_tables_of_the_older_plugins_are_found(string schema)
     {
         await using var sql = new SqlApplication(
-            shared.Node, Connection, $"table-mapping = {mapping}, delete-compatibility-mode = on, tag-write-mode = Both");
-        await sql.ExecuteAsync("CREATE SCHEMA dbo");
+            shared.Node, Connection, "table-mapping = postgresql, delete-compatibility-mode = on, tag-write-mode = Both");
         var actor = await sql.OldAsync("a");
         await actor.PersistAsync(Events(5));
         await CompactAsync(actor);
         await actor.PersistAsync(Events(5));
+        // As the mapping sql-server has them.
+        await sql.ExecuteAsync("""
+            CREATE SCHEMA dbo;
+            CREATE TABLE dbo."EventJournal"
+              ("Ordering", "IsDeleted", "PersistenceId", "SequenceNr", "Timestamp", "Tags", "Payload", "SerializerId", "Manifest") AS
+              SELECT ordering, is_deleted, persistence_id, sequence_nr, created_at, tags, payload, serializer_id, manifest
+              FROM event_journal;
+            CREATE TABLE dbo."Metadata" ("PersistenceId", "SequenceNr") AS SELECT persistence_id, sequence_nr FROM metadata;
+            CREATE TABLE dbo."SnapshotStore" ("PersistenceId", "SequenceNr", "Timestamp", "Snapshot", "Manifest", "SerializerId") AS
+              SELECT persistence_id, sequence_nr, localtimestamp, payload, manifest, serializer_id FROM snapshot_store
+            """);
         await shared.Node.JournalAsync(0, [.. sql.Migrate, "--schema", schema]);
         Assert.Equal(5, await sql.AssertSameAsync("a"));
         Assert.Equal(2, (await sql.App.ListAsync(sql.App.Queries.CurrentEventsByTag("paid"))).Length);

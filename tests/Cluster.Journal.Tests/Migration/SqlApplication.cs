@@ -96,7 +96,8 @@ internal sealed class SqlApplication : IAsyncDisposable
 
     internal sealed class ToCents : IReadEventAdapter
     {
-        public IEventSequence FromJournal(object evt, string manifest) => EventSequence.Single(new Paid(100 * ((Paid)evt).Amount, manifest));
+        public IEventSequence FromJournal(object evt, string manifest) =>
+            EventSequence.Single(new Paid(100 * ((Paid)evt).Amount, manifest));
     }
 
     internal sealed class PaidSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)

@@ -82,7 +82,8 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
     public async Task CopyAsync_keeps_tags_compacted_ids_and_deletions_and_names_the_ids_that_it_would_change()
     {
         await using var sql = Start();
-        Task<long> CopyAsync(params string[] ids) => ReplicatedPersistence.CopyAsync(sql.App.System, ids, "old.journal", "old.snapshot-store");
+        Task<long> CopyAsync(params string[] ids) =>
+            ReplicatedPersistence.CopyAsync(sql.App.System, ids, "old.journal", "old.snapshot-store");
         var (tagged, compacted) = (await sql.OldAsync("tagged"), await sql.OldAsync("compacted"));
         await tagged.PersistAsync(new Tagged(new Noted("1"), ["t"]), new Tagged(new Noted("2"), ["t"]));
         await compacted.PersistAsync(new Noted("1"));

@@ -56,8 +56,8 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
         await KillAsync();
     }
 
-    public Task IsHealthyAsync() => Poll.UntilAsync(
-        $"{name} is healthy", async () => await _http.GetStringAsync(Url("health")) is not "Healthy" and var text ? text : null, Poll.Seldom);
+    public Task IsHealthyAsync() => Poll.UntilAsync($"{name} is healthy", async () =>
+        await _http.GetStringAsync(Url("health")) is not "Healthy" and var text ? text : null, Poll.Seldom);
 
     public async Task KillAsync()
     {

@@ -63,7 +63,7 @@ public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
     public async Task No_deposit_is_lost_from_3_to_5_to_2_instances_and_back_and_in_a_rolling_deployment()
     {
         for (int place = 0; place < 5; place++) Add($"bank-{place}", Host.Loopback);
-        foreach (var founder in _all[..3]) Start(founder, _all[..3]);
+        foreach (var founder in _all[..3]) Start(founder, _all[..3], minimum: founder == _all[2] ? 2 : 3);
         await Task.WhenAll(_all[..3].Select(one => one.IsHealthyAsync()));
         await using var load = new DepositLoad([.. _all]);
         await StepAsync("founded");
@@ -84,7 +84,8 @@ public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
         await _all[0].HasTotalsAsync(stored);
         output.WriteLine($"{load.Acknowledged} acknowledged, {stored.Length} stored");
 
-        static void Start(BankInstance instance, IEnumerable<BankInstance> seeds) => instance.Start([.. seeds], Patient);
+        static void Start(BankInstance instance, IEnumerable<BankInstance> seeds, int minimum = 3) =>
+            instance.Start([.. seeds], Patient, $"--Node:MinimumNodes={minimum}");
 
         async Task JoinAsync(params int[] places)
         {

@@ -80,7 +80,8 @@ internal sealed class SqlDatabase
             return (SqlClientFactory.Instance, server, $"{server.DataSource}/{server.InitialCatalog}");
         }
 
-        string file = Path.GetFullPath(File.Exists(text) || !text.Contains('=') ? text : new SqliteConnectionStringBuilder(text).DataSource);
+        bool isPath = File.Exists(text) || !text.Contains('=');
+        string file = Path.GetFullPath(isPath ? text : new SqliteConnectionStringBuilder(text).DataSource);
         return File.Exists(file)
             ? (SqliteFactory.Instance, new SqliteConnectionStringBuilder { DataSource = file, Mode = SqliteOpenMode.ReadOnly }, file)
             : throw new SettingsException($"{Sqlite}: there is no file {file}");

@@ -12,7 +12,8 @@ internal sealed record SqlTable(SqlDatabase Database, string Name, string Alias,
     public string Time => this["created", "created_at", "timestamp"];
 
     /// <summary>The serializer, its manifest and the bytes.</summary>
-    public string Payload => $"{Find("identifier", "serializer_id") ?? "NULL"}, {this["manifest"]}, {this["message", "snapshot", "payload"]}";
+    public string Payload =>
+        $"{Find("identifier", "serializer_id") ?? "NULL"}, {this["manifest"]}, {this["message", "snapshot", "payload"]}";
 
     public string this[params string[] names] => Find(names) ?? throw new SettingsException(
         $"{Name} has no column {string.Join(" or ", names)}: create a view that has the usual names, and name it as the table");

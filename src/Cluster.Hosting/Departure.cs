@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
@@ -9,7 +10,7 @@ namespace Cluster.Hosting;
 /// <summary>Takes a node out of its cluster as an operator would: drain, then forget (M45). One caller at a time.</summary>
 internal sealed class Departure(NodeHost host, DepartureMark mark, ILogger log)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100), SilenceMax = TimeSpan.FromSeconds(5);
 
     private bool _isForgotten;
 
@@ -26,14 +27,23 @@ internal sealed class Departure(NodeHost host, DepartureMark mark, ILogger log)
     /// <exception cref="ClusterNodeException">The cluster refuses the drain.</exception>
     public async Task<bool> HandOverAsync(int minimum, CancellationToken cancellation)
     {
-        if (With(NodeDuty.Serving).Count(node => node != Self) < minimum) return false;
+        // A dead member takes no replicas. A busy one may be silent for a moment.
+        HashSet<Guid> heard = [];
+        int CountTakers()
+        {
+            heard.UnionWith(Content.Nodes.Select(node => node.Id).Where(node => node != Self && IsRunning(node)));
+            return With(NodeDuty.Serving).Count(heard.Contains);
+        }
+
+        for (var waited = Stopwatch.StartNew(); CountTakers() < minimum; await Task.Delay(Pause, cancellation))
+            if (waited.Elapsed > SilenceMax || With(NodeDuty.Serving).Count(node => node != Self) < minimum) return false;
         log.LogInformation("leaving the cluster: handing the replicas over");
         mark.Begin(Content.Nodes.Where(node => node.Id != Self).Select(node => node.Remote));
         await OrderAsync(AdminOperation.Drain, cancellation);
         for (; AdminRules.ReplicasOn(Content, host.Context!.Members, Self) > 0; await Task.Delay(Pause, cancellation))
         {
             // Several nodes may have counted on each other. They agree on who stays by their order in the topology.
-            var staying = With(NodeDuty.Draining).Where(IsRunning).Take(minimum - With(NodeDuty.Serving).Count());
+            var staying = With(NodeDuty.Draining).Where(IsRunning).Take(minimum - CountTakers());
             if (staying.Contains(Self) || Content.MarkOf(Self).Duty == NodeDuty.Serving) return false;
         }
 

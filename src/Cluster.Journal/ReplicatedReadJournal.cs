@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -28,7 +29,12 @@ public sealed class ReplicatedReadJournal :
         string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
         var journal = system.Settings.Config.GetConfig(path);
         if (journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) != true)
-            throw new ConfigurationException($"write-plugin: {path} is not the section of a replicated journal");
+        {
+            system.Log.Warning(
+                "write-plugin has no effect: {0} is no replicated journal. Using {1}", path, ReplicatedPersistence.JournalId);
+            journal = system.Settings.Config.GetConfig(path = ReplicatedPersistence.JournalId);
+        }
+
         PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin"]);
         (_section, _codec) = (new PluginSection(system, path, config.WithFallback(journal)), new PayloadCodec(system));
         _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);

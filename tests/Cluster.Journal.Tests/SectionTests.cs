@@ -67,7 +67,27 @@ public class SectionTests(SharedNode shared)
         app.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Warning));
         await app.RecoverAsync("a", plugin: "red");
         Assert.Contains(".nmae has no effect", $"{await log.ReceiveAsync(Client.Patience)}");
-        Assert.Throws<ConfigurationException>(() => app.System.ReadJournalFor<ReplicatedReadJournal>("red.query"));
+        await log.ReceiveAsync(Client.Patience); // the same for the other plugin
+        app.System.ReadJournalFor<ReplicatedReadJournal>("red.query");
+        Assert.Contains("write-plugin has no effect", $"{await log.ReceiveAsync(Client.Patience)}");
+    }
+
+    [Fact]
+    public async Task A_section_does_not_start_empty_beside_snapshots_of_release_0_3_0_or_a_journal_that_it_cannot_read()
+    {
+        await using Application app = shared.Start(Section("red")),
+            refused = shared.Start($"{Section("red", "user = default")}akka.persistence.replicated.user = missing");
+        await shared.Node.CallAsync($"JOURNAL.SAVE {Store.Of(app.System).PartitionOf("a").Key} a 0 1 0 0 1 old");
+        Assert.Contains("separate = on", (await Record.ExceptionAsync(() => app.RecoverAsync("a", plugin: "red")))?.Message);
+        Assert.Contains("WRONGPASS", (await Record.ExceptionAsync(() => refused.RecoverAsync("a", plugin: "red")))?.Message);
+    }
+
+    [Fact]
+    public void Collections_are_the_same_only_with_their_own_fields_and_comparers()
+    {
+        Assert.True(SameState.Holds(new Cart { Total = 1, Capacity = 9 }, new Cart { Total = 1 }));
+        Assert.False(SameState.Holds(new Cart { Total = 1 }, new Cart()));
+        Assert.False(SameState.Holds(new HashSet<string>(StringComparer.OrdinalIgnoreCase), new HashSet<string>()));
     }
 
     [Fact]
@@ -103,6 +123,11 @@ public class SectionTests(SharedNode shared)
         }
 
         """;
+
+    private sealed class Cart : List<int>
+    {
+        public decimal Total { get; init; }
+    }
 
     public sealed class Money
     {

@@ -27,6 +27,14 @@ internal sealed class OriginMark(Partition partition)
 
     private async Task WriteAsync()
     {
-        if (await partition.LastAsync(SeriesNames.Ids).ConfigureAwait(false) == 0) await partition.CallAsync(Command).ConfigureAwait(false);
+        if (await partition.LastAsync(SeriesNames.Ids).ConfigureAwait(false) > 0) return;
+        try
+        {
+            await partition.CallAsync(Command).ConfigureAwait(false);
+        }
+        catch (RefusedException refusal) when (refusal.Code == "NOPERM")
+        {
+            // A user that may save no snapshots writes as release 0.3.0 did.
+        }
     }
 }

@@ -19,14 +19,16 @@ internal sealed class PluginSection
     private readonly ActorSystem _system;
     private readonly string _path;
     private readonly Store _own;
+    private readonly bool _isCertain;
     private Task<Store>? _chosen;
 
     public PluginSection(ActorSystem system, string path, Config? config = null)
     {
         config ??= system.Settings.Config.GetConfig(path) ?? throw new ConfigurationException($"there is no section {path}");
         (_system, _path, _own) = (system, path, Stores.Of(system).For(path, config));
-        if (config.GetBoolean("separate") || !Stores.Of(system).HasCommon || Store.Of(system).Settings.Place == _own.Settings.Place)
-            _chosen = Task.FromResult(_own);
+        _isCertain = config.GetBoolean("separate") || !Stores.Of(system).HasCommon
+            || Store.Of(system).Settings.Place == _own.Settings.Place;
+        if (_isCertain) _chosen = Task.FromResult(_own);
     }
 
     public CancellationToken Life => _own.Life;
@@ -56,6 +58,17 @@ internal sealed class PluginSection
     public Task<Store> StoreAsync() => _chosen is { IsFaulted: false } chosen ? chosen : _chosen = ChooseAsync();
 
     public async ValueTask<Partition> PartitionAsync(string name) => (await StoreAsync().ConfigureAwait(false)).PartitionOf(name);
+
+    /// <summary>For an id without a snapshot. A journal that has only snapshots does not show its origin until one is asked for.</summary>
+    public async Task RequireNoOldSnapshotAsync(string id)
+    {
+        if (_isCertain || await StoreAsync().ConfigureAwait(false) != _own) return;
+        var common = Store.Of(_system).PartitionOf(id);
+        if (!await new StoredSnapshots(common, id).FindAsync(SnapshotSelectionCriteria.Latest).AnyAsync().ConfigureAwait(false)
+            || await common.Origin.ReadAsync().ConfigureAwait(false) != Origin.Empty) return;
+        throw new ConfigurationException($"Release 0.3.0 has stored a snapshot of '{id}' in the journal of {StoreSettings.Path}. "
+            + $"To use it, remove name and endpoints from {_path}. Otherwise set {_path}.separate = on");
+    }
 
     /// <summary>Healthy if the leader of every partition answers, and the journal is open.</summary>
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync()
@@ -87,9 +100,10 @@ internal sealed class PluginSection
         {
             if (!(await OriginsAsync(common).ConfigureAwait(false)).Contains(Origin.Release030)) return _own;
         }
-        catch (RefusedException refusal) when (refusal.Code is "NOAUTH" or "NOPERM" or "WRONGPASS")
+        catch (IOException failure)
         {
-            return _own; // These settings have stored nothing there.
+            throw new IOException($"{_path} may have data of release 0.3.0 in the journal '{common.Settings.Name}', which cannot be read. "
+                + $"If it has none, set {_path}.separate = on. {failure.Message}", failure);
         }
 
         try

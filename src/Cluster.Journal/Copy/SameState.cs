@@ -34,13 +34,17 @@ internal static class SameState
         return true;
     }
 
-    /// <summary>The fields of a collection depend on its history, so its items count.</summary>
+    /// <summary>The fields of the framework's collections depend on their history, so their items and comparers count.</summary>
     private static List<object?> PartsOf(object value)
     {
-        if (value is IEnumerable items and not ValueType) return [.. items];
         List<object?> parts = [];
-        for (var type = value.GetType(); type is not null; type = type.BaseType)
+        for (var type = value.GetType(); type is not null && type != typeof(object); type = type.BaseType)
+        {
+            if (value is IEnumerable items and not ValueType && (type.IsArray || type.Namespace?.Split('.')[0] == nameof(System)))
+                return [.. parts, .. items, (type.GetProperty("Comparer") ?? type.GetProperty("KeyComparer"))?.GetValue(value)];
             parts.AddRange(type.GetFields(Own).Select(field => field.GetValue(value)));
+        }
+
         return parts;
     }
 }

@@ -45,6 +45,8 @@ internal sealed class SeriesWatch(Store store, string series, Partition[] partit
             var request = Request.Of(["JOURNAL.LAST", series, .. partitions.Select(one => one.Key)]);
             long highest = (await partitions[0].CallAsync(request).ConfigureAwait(false)).Items!.Max(one => one.Number);
             if (highest > last) return highest;
+            // An event that is deleted before its tail has read it wakes nobody.
+            using var timer = new Timer(_ => woken.TrySetResult(null), null, store.Settings.Timeout, Timeout.InfiniteTimeSpan);
             var failure = await woken.Task.WaitAsync(life).ConfigureAwait(false);
             return failure is null ? 0 : throw new IOException(failure.Message, failure);
         }

@@ -15,7 +15,12 @@ internal sealed class ReplicatedSnapshotStore : SnapshotStore
 
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        RunAsync(persistenceId, snapshots => snapshots.LoadAsync(criteria, _codec), cancellationToken);
+        RunAsync(persistenceId, async snapshots =>
+        {
+            var found = await snapshots.LoadAsync(criteria, _codec).ConfigureAwait(false);
+            if (found is null) await _section.RequireNoOldSnapshotAsync(persistenceId).ConfigureAwait(false);
+            return found;
+        }, cancellationToken);
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {

@@ -107,8 +107,9 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
         try
         {
             var partition = Store.Of(sql.App.System).Partitions[0];
-            await Client.EventuallyAsync(async () => Assert.True(
-                (await partition.CallAsync(Request.Of("JOURNAL.PEEK", partition.Key, "a"))).Number > Feed.MigratedTime + atOrdering));
+            var peek = Request.Of("JOURNAL.PEEK", partition.Key, "a");
+            for (long time = Feed.MigratedTime; time <= Feed.MigratedTime + atOrdering; time += 5000)
+                await Client.EventuallyAsync(async () => Assert.True((await partition.CallAsync(peek)).Number > time));
         }
         finally
         {

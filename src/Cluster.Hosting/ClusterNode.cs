@@ -64,8 +64,8 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         _failure?.Message ?? (_ended.Task.IsCompleted ? "stopped" : Host is { } host ? host.Health.NotReadyBecause : "starting");
 
     /// <summary>Null once a deployment may go on. A later stop of another node does not count, or all would be unhealthy.</summary>
-    internal string? UnhealthyBecause =>
-        NotReadyBecause ?? Host!.Health.NotServingBecause ?? (_awaitsReplicas ? Host.Health.NotReplicatedBecause ?? "starting" : null);
+    internal string? UnhealthyBecause => NotReadyBecause ?? (!_options.HealthAwaitsReplicas ? null
+        : _awaitsReplicas ? Host!.Health.NotReplicatedBecause ?? "starting" : Host!.Health.NotServingBecause);
 
     /// <summary>Gives the application's ActorSystem, for its Akka.Discovery.</summary>
     internal Func<Akka.Actor.ActorSystem?>? Application { private get; init; }

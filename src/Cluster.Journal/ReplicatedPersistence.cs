@@ -66,7 +66,7 @@ public static class ReplicatedPersistence
             .AddHocon(options.ToConfig(), HoconAddMode.Prepend)
             .WithJournal(events, (plugin => plugin.WithHealthCheck()) + journal)
             .WithSnapshot(new SnapshotPlugin(options.PluginIdentifier, isDefault), plugin => plugin.WithHealthCheck())
-            .StartActors((system, registry) => { _ = new PluginSection(system, events.PluginId); }); // a wrong setting ends the start
+            .StartActors((system, _) => { PluginSection.StoreOf(system, events.PluginId); }); // a wrong setting ends the start
     }
 
     /// <summary>

@@ -20,7 +20,7 @@ public sealed class ReplicatedReadJournal :
     /// <summary>The plugin id for <see cref="PersistenceQuery.ReadJournalFor{TJournal}(string)"/>.</summary>
     public const string Identifier = "akka.persistence.query.journal.replicated";
 
-    private readonly PluginSection _section;
+    private readonly Store _store;
     private readonly PayloadCodec _codec;
     private readonly EventAdapters _adapters;
 
@@ -28,15 +28,16 @@ public sealed class ReplicatedReadJournal :
     {
         string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
         var journal = system.Settings.Config.GetConfig(path);
-        if (journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) != true)
+        bool isReplicated = journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) == true;
+        if (path != ReplicatedPersistence.JournalId && !(isReplicated && PluginSection.IsSeparate(system, config.WithFallback(journal))))
         {
-            system.Log.Warning(
-                "write-plugin has no effect: {0} is no replicated journal. Using {1}", path, ReplicatedPersistence.JournalId);
+            system.Log.Warning("write-plugin has no effect: {0} is no replicated journal with separate = on. Queries use {1}",
+                path, ReplicatedPersistence.JournalId);
             journal = system.Settings.Config.GetConfig(path = ReplicatedPersistence.JournalId);
         }
 
         PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin"]);
-        (_section, _codec) = (new PluginSection(system, path, config.WithFallback(journal)), new PayloadCodec(system));
+        (_store, _codec) = (PluginSection.StoreOf(system, path, config.WithFallback(journal)), new PayloadCodec(system));
         _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);
     }
 
@@ -79,7 +80,7 @@ public sealed class ReplicatedReadJournal :
         Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
 
     private Source<string, NotUsed> Ids(bool isLive) =>
-        Stream<string>(() => ReadFeedAsync(SeriesNames.Ids, 0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+        Stream<string>(() => new Feed(_store, SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
 
     private Source<EventEnvelope, NotUsed> Indexed(string series, Offset? offset, bool isLive)
     {
@@ -89,26 +90,18 @@ public sealed class ReplicatedReadJournal :
             Sequence sequence => Math.Max(0, sequence.Value),
             _ => throw new ArgumentException($"The offset must be a Sequence or NoOffset, not a {offset.GetType().Name}.", nameof(offset)),
         };
-        return Stream(() => ReadFeedAsync(series, after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
+        return Stream(() => new Feed(_store, series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
     }
 
     private Source<EventEnvelope, NotUsed> ById(string id, long first, long last, bool isLive) =>
         Stream(() => ReadByIdAsync(id, Math.Max(first, 1), last, isLive), entry => Unpack(entry.Number, id, entry));
 
-    private async IAsyncEnumerable<List<Entry>> ReadFeedAsync(
-        string series, long after, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
-    {
-        var feed = new Feed(await _section.StoreAsync().ConfigureAwait(false), series);
-        await foreach (var page in feed.ReadAsync(after, isLive, stop).ConfigureAwait(false)) yield return page;
-    }
-
     private async IAsyncEnumerable<List<Entry>> ReadByIdAsync(
         string id, long first, long last, bool isLive, [EnumeratorCancellation] CancellationToken stop = default)
     {
-        var store = await _section.StoreAsync().ConfigureAwait(false);
-        using var life = new Lifetime(store.Life, stop);
-        var (partition, series) = (store.PartitionOf(id), SeriesNames.Events(id));
-        var watch = new SeriesWatch(store, series, [partition], life.Token);
+        using var life = new Lifetime(_store.Life, stop);
+        var (partition, series) = (_store.PartitionOf(id), SeriesNames.Events(id));
+        var watch = new SeriesWatch(_store, series, [partition], life.Token);
         for (var next = partition.HighestAsync(id); ; next = watch.WaitAsync(first - 1))
         {
             long highest = await next.ConfigureAwait(false);

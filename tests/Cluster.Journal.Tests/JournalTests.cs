@@ -80,7 +80,6 @@ public class JournalTests(SharedNode shared)
         using var relay = new Relay(shared.Node);
         await using Application app = new([relay.Endpoint], name), other = shared.Start(name);
         var actor = await app.RecoverAsync("a");
-        await Store.Of(app.System).PartitionOf("a").Origin.EnsureAsync();
         relay.LoseNextReply(() => other.PersistAsync("a", "three"));
         Assert.True(await actor.PersistAsync("one", "two"));
         Assert.Equal(["one", "two", "three"], (await app.ListAsync(app.Queries.CurrentAllEvents())).Select(one => one.Event));

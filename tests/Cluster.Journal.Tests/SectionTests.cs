@@ -35,7 +35,7 @@ public class SectionTests(SharedNode shared)
     [Fact]
     public async Task Each_section_has_its_own_events_snapshots_and_queries()
     {
-        await using var app = shared.Start(Section("red") + Section("blue"));
+        await using var app = shared.Start(Section("red") + Section("blue") + "akka.persistence.replicated.separate = on");
         await app.PersistAsync("a", "common");
         var red = await app.RecoverAsync("a", plugin: "red");
         await red.PersistAsync("not+split");
@@ -53,33 +53,23 @@ public class SectionTests(SharedNode shared)
             await shared.Node.CallAsync(command.Replace("golden", _name));
         await using var app = shared.Start(
             $"akka.persistence.replicated.name = {_name}\n{Section("red")}{Section("blue", "separate = on")}");
-        await app.PersistAsync("new", "x");
         Assert.True(await app.RecoverAsync("all", plugin: "red") is { Snapshot: byte[], Events: ["two"] });
         Assert.True(await app.RecoverAsync("all", plugin: "blue") is { Snapshot: null, Highest: 0 });
     }
 
     [Fact]
-    public async Task An_unknown_key_and_a_foreign_write_plugin_are_named()
+    public async Task Each_setting_without_effect_is_named()
     {
         await using var app = shared.Start(
             $"akka.loglevel = WARNING\n{Section("red", "nmae = x")}red.query.write-plugin = akka.persistence.journal.inmem");
         using var log = Inbox.Create(app.System);
         app.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Warning));
         await app.RecoverAsync("a", plugin: "red");
-        Assert.Contains(".nmae has no effect", $"{await log.ReceiveAsync(Client.Patience)}");
-        await log.ReceiveAsync(Client.Patience); // the same for the other plugin
         app.System.ReadJournalFor<ReplicatedReadJournal>("red.query");
-        Assert.Contains("write-plugin has no effect", $"{await log.ReceiveAsync(Client.Patience)}");
-    }
-
-    [Fact]
-    public async Task A_section_does_not_start_empty_beside_snapshots_of_release_0_3_0_or_a_journal_that_it_cannot_read()
-    {
-        await using Application app = shared.Start(Section("red")),
-            refused = shared.Start($"{Section("red", "user = default")}akka.persistence.replicated.user = missing");
-        await shared.Node.CallAsync($"JOURNAL.SAVE {Store.Of(app.System).PartitionOf("a").Key} a 0 1 0 0 1 old");
-        Assert.Contains("separate = on", (await Record.ExceptionAsync(() => app.RecoverAsync("a", plugin: "red")))?.Message);
-        Assert.Contains("WRONGPASS", (await Record.ExceptionAsync(() => refused.RecoverAsync("a", plugin: "red")))?.Message);
+        List<string> warnings = [];
+        while (warnings.Count < 5) warnings.Add($"{await log.ReceiveAsync(Client.Patience)}");
+        Assert.All(["red.journal.name", "red.journal.nmae", "red.snapshot-store.name", "red.snapshot-store.nmae", "write-plugin"],
+            key => Assert.Contains(warnings, warning => warning.Contains($"{key} has no effect")));
     }
 
     [Fact]

@@ -12,7 +12,7 @@ internal sealed class Partition
     {
         (_store, Number, Key) = (store, number, key);
         (_route, _leaseRoute) = (() => store.RouteTo(KnownShard!.Value), () => store.RouteTo(KnownShard!.Value, isForLeases: true));
-        (Appender, Origin, Tail) = (new Appender(store, this), new OriginMark(this), new SharedTail(store, this));
+        (Appender, Tail) = (new Appender(store, this), new SharedTail(store, this));
     }
 
     public int Number { get; }
@@ -20,8 +20,6 @@ internal sealed class Partition
     public string Key { get; }
 
     public Appender Appender { get; }
-
-    public OriginMark Origin { get; }
 
     public SharedTail Tail { get; }
 

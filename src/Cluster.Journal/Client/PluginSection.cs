@@ -4,34 +4,32 @@ using Akka.Event;
 
 namespace Akka.Persistence.Replicated;
 
-/// <summary>
-/// What the HOCON section of one plugin means. It may override each key of akka.persistence.replicated.
-/// C88: release 0.3.0 ignored those keys, so a section's data may lie in the common journal. It stays there until it is told otherwise.
-/// </summary>
-internal sealed class PluginSection
+/// <summary>What the HOCON section of one plugin means. Its own connection settings count only if it is separate.</summary>
+internal static class PluginSection
 {
+    public const string Separate = "separate";
     public const string JournalFallback = "akka.persistence.journal-plugin-fallback";
     public const string SnapshotFallback = "akka.persistence.snapshot-store-plugin-fallback";
 
     /// <summary>Besides the keys of its fallbacks.</summary>
     private static readonly string[] KeysOfAkka = ["class", "plugin-id", "auto-initialize", "event-adapters", "event-adapter-bindings"];
 
-    private readonly ActorSystem _system;
-    private readonly string _path;
-    private readonly Store _own;
-    private readonly bool _isCertain;
-    private Task<Store>? _chosen;
+    public static bool IsSeparate(ActorSystem system, Config section) =>
+        section.HasPath(Separate) ? section.GetBoolean(Separate) : system.Settings.Config.GetBoolean($"{StoreSettings.Path}.{Separate}");
 
-    public PluginSection(ActorSystem system, string path, Config? config = null)
+    /// <summary>Release 0.3.0 ignored those settings, so the data of such a section lies in the common journal.</summary>
+    public static Store StoreOf(ActorSystem system, string path, Config? section = null)
     {
-        config ??= system.Settings.Config.GetConfig(path) ?? throw new ConfigurationException($"there is no section {path}");
-        (_system, _path, _own) = (system, path, Stores.Of(system).For(path, config));
-        _isCertain = config.GetBoolean("separate") || !Stores.Of(system).HasCommon
-            || Store.Of(system).Settings.Place == _own.Settings.Place;
-        if (_isCertain) _chosen = Task.FromResult(_own);
-    }
+        section ??= system.Settings.Config.GetConfig(path) ?? throw new ConfigurationException($"there is no section {path}");
+        if (IsSeparate(system, section)) return Stores.Of(system).For(path, section);
+        foreach (string key in StoreSettings.Keys.Where(section.HasPath))
+        {
+            system.Log.Warning("{0}.{1} has no effect: all sections share the journal of {2}. Set {2}.separate = on to give each its own. "
+                + "What is stored does not move", path, key, StoreSettings.Path);
+        }
 
-    public CancellationToken Life => _own.Life;
+        return Store.Of(system);
+    }
 
     /// <summary>Checks the section of a journal or snapshot store, and returns its codec.</summary>
     public static PayloadCodec CodecOf(ActorSystem system, string path, string fallbackPath)
@@ -50,74 +48,8 @@ internal sealed class PluginSection
 
     public static void WarnOfUnknown(ActorSystem system, string path, Config section, IEnumerable<string> known)
     {
-        string[] all = [.. known, .. KeysOfAkka, .. StoreSettings.Keys, "separate"];
+        string[] all = [.. known, .. KeysOfAkka, .. StoreSettings.Keys, Separate];
         foreach (string key in section.AsEnumerable().Select(setting => setting.Key).Except(all))
             system.Log.Warning("{0}.{1} has no effect: the replicated plugin has no such setting", path, key);
-    }
-
-    public Task<Store> StoreAsync() => _chosen is { IsFaulted: false } chosen ? chosen : _chosen = ChooseAsync();
-
-    public async ValueTask<Partition> PartitionAsync(string name) => (await StoreAsync().ConfigureAwait(false)).PartitionOf(name);
-
-    /// <summary>For an id without a snapshot. A journal that has only snapshots does not show its origin until one is asked for.</summary>
-    public async Task RequireNoOldSnapshotAsync(string id)
-    {
-        if (_isCertain || await StoreAsync().ConfigureAwait(false) != _own) return;
-        var common = Store.Of(_system).PartitionOf(id);
-        if (!await new StoredSnapshots(common, id).FindAsync(SnapshotSelectionCriteria.Latest).AnyAsync().ConfigureAwait(false)
-            || await common.Origin.ReadAsync().ConfigureAwait(false) != Origin.Empty) return;
-        throw new ConfigurationException($"Release 0.3.0 has stored a snapshot of '{id}' in the journal of {StoreSettings.Path}. "
-            + $"To use it, remove name and endpoints from {_path}. Otherwise set {_path}.separate = on");
-    }
-
-    /// <summary>Healthy if the leader of every partition answers, and the journal is open.</summary>
-    public async Task<PersistenceHealthCheckResult> CheckHealthAsync()
-    {
-        try
-        {
-            await AskAsync().WaitAsync(TimeSpan.FromSeconds(3)).ConfigureAwait(false);
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy);
-        }
-        catch (Exception failure) when (failure is IOException or TimeoutException)
-        {
-            string cause = failure is TimeoutException ? "Not every shard has answered within 3 s." : failure.Message;
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, cause, failure);
-        }
-
-        async Task AskAsync()
-        {
-            var store = await StoreAsync().ConfigureAwait(false);
-            await Task.WhenAll(store.Partitions.Select(one => one.LastAsync(SeriesNames.Ids))).ConfigureAwait(false);
-        }
-    }
-
-    private static Task<Origin[]> OriginsAsync(Store store) => Task.WhenAll(store.Partitions.Select(one => one.Origin.ReadAsync()));
-
-    private async Task<Store> ChooseAsync()
-    {
-        var common = Store.Of(_system);
-        try
-        {
-            if (!(await OriginsAsync(common).ConfigureAwait(false)).Contains(Origin.Release030)) return _own;
-        }
-        catch (IOException failure)
-        {
-            throw new IOException($"{_path} may have data of release 0.3.0 in the journal '{common.Settings.Name}', which cannot be read. "
-                + $"If it has none, set {_path}.separate = on. {failure.Message}", failure);
-        }
-
-        try
-        {
-            if ((await OriginsAsync(_own).ConfigureAwait(false)).Contains(Origin.Later)) return _own;
-        }
-        catch (RefusedException refusal) when (refusal.Code is "NOPERM")
-        {
-            // The user has only the keys of the common journal.
-        }
-
-        _system.Log.Warning("{0} uses the journal '{1}' of {2} and not its own, because release 0.3.0 stored the data of all sections "
-            + "there. If that is right, remove its name and endpoints. If it has no data there, set {0}.separate = on",
-            _path, common.Settings.Name, StoreSettings.Path);
-        return common;
     }
 }

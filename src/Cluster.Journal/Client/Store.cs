@@ -53,6 +53,22 @@ internal sealed class Store
         while (Time is var known && known < time) Interlocked.CompareExchange(ref _time, time, known);
     }
 
+    /// <summary>Healthy if the leader of every partition answers, and the journal is open.</summary>
+    public async Task<PersistenceHealthCheckResult> CheckHealthAsync()
+    {
+        try
+        {
+            await Task.WhenAll(Partitions.Select(one => one.LastAsync(SeriesNames.Ids)))
+                .WaitAsync(TimeSpan.FromSeconds(3)).ConfigureAwait(false);
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy);
+        }
+        catch (Exception failure) when (failure is IOException or TimeoutException)
+        {
+            string cause = failure is TimeoutException ? "Not every shard has answered within 3 s." : failure.Message;
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, cause, failure);
+        }
+    }
+
     /// <summary>Partitions that a move has parted would pull their common connection from one leader to the other.</summary>
     private void Doubt(long shard)
     {

@@ -18,13 +18,11 @@ internal sealed class Stores : IExtension
         var services = system.Settings.Setup.Get<DependencyResolverSetup>();
         _local = services.HasValue ? services.Value.DependencyResolver.GetService<StoreSettings.LocalEndpoint>() : null;
         _common = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration()).GetConfig(StoreSettings.Path);
-        if (_common.AsEnumerable().Select(setting => setting.Key).Except(StoreSettings.Keys).FirstOrDefault() is { } unknown)
+        string[] known = [.. StoreSettings.Keys, PluginSection.Separate];
+        if (_common.AsEnumerable().Select(setting => setting.Key).Except(known).FirstOrDefault() is { } unknown)
             throw new ConfigurationException($"{StoreSettings.Path}.{unknown}: there is no such setting");
         system.RegisterOnTermination(_life.Cancel);
     }
-
-    /// <summary>Whether akka.persistence.replicated leads to a cluster by itself.</summary>
-    public bool HasCommon => _local is not null || _common.GetStringList("endpoints").Count > 0;
 
     public static Stores Of(ActorSystem system) => system.WithExtension<Stores, Provider>();
 

@@ -18,8 +18,8 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
 
     private readonly string _writer = $"{Writer} {journalId.Replace("akka.persistence.journal.", "")}";
     private readonly OldPlugins _old = new(system, journalId);
-    private readonly PluginSection _journal = new(system, ReplicatedPersistence.JournalId);
-    private readonly PluginSection _snapshots = new(system, ReplicatedPersistence.SnapshotStoreId);
+    private readonly Store _journal = PluginSection.StoreOf(system, ReplicatedPersistence.JournalId);
+    private readonly Store _snapshots = PluginSection.StoreOf(system, ReplicatedPersistence.SnapshotStoreId);
     private readonly EventAdapters _adapters = Persistence.Instance.Apply(system).AdaptersFor(ReplicatedPersistence.JournalId);
     private readonly PayloadCodec _codec = PluginSection.CodecOf(system, ReplicatedPersistence.JournalId, PluginSection.JournalFallback);
     private readonly PayloadCodec _snapshotCodec =
@@ -66,7 +66,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
     /// <summary>An id that was erased since an earlier copy is missing from the caller's list too.</summary>
     private async IAsyncEnumerable<string> ErasedAsync(HashSet<string> ids, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        foreach (var partition in (await _journal.StoreAsync().ConfigureAwait(false)).Partitions)
+        foreach (var partition in _journal.Partitions)
         {
             var copies = partition.ReadAsync(SeriesNames.Ids, 0, long.MaxValue).SelectMany(page => page);
             await foreach (string id in copies.Select(entry => Request.Utf8.GetString(entry.Rest.Span)).Where(id => !ids.Contains(id)))
@@ -83,7 +83,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
     {
         const string Changed = "an actor has changed it in the replicated journal already.";
         const string Outdated = "an earlier copy differs. Drop the journal, and copy again.";
-        var (partition, series) = (await _journal.PartitionAsync(id), SeriesNames.Events(id));
+        var (partition, series) = (_journal.PartitionOf(id), SeriesNames.Events(id));
         long stored = await partition.HighestAsync(id), highest = long.MaxValue, previous = 0, deleted = 0;
         var newest = await partition.ReadAsync(series, stored, stored).FirstOrDefaultAsync(cancellation);
         Require(newest is null || StoredEvent.Read(newest[0]).Writer.Split(' ')[0] == Writer, Changed);
@@ -119,7 +119,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
     private async Task CopySnapshotAsync(string id, CancellationToken cancellation)
     {
         var latest = await _old.LoadAsync(snapshotStoreId!, id, cancellation);
-        var snapshots = new StoredSnapshots(await _snapshots.PartitionAsync(id), id);
+        var snapshots = new StoredSnapshots(_snapshots.PartitionOf(id), id);
         var own = await snapshots.FindAsync(SnapshotSelectionCriteria.Latest).FirstOrDefaultAsync(cancellation);
         bool isNoNewer = own is null || own.Number < latest?.Metadata.SequenceNr
             || (own.Number == latest?.Metadata.SequenceNr && own.Timestamp <= latest.Metadata.Timestamp);

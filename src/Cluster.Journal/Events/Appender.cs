@@ -32,7 +32,6 @@ internal sealed class Appender(Store store, Partition partition)
         {
             try
             {
-                await partition.Origin.EnsureAsync();
                 var request = new Request(bytes + 256).Add("JOURNAL.APPEND").Add(partition.Key).Add(store.Time);
                 foreach (var write in writes)
                 {

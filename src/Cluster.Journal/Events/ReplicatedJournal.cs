@@ -9,7 +9,7 @@ namespace Akka.Persistence.Replicated;
 internal sealed class ReplicatedJournal : AsyncWriteJournal
 {
     // Akka names a plugin's actor after its section.
-    private readonly PluginSection _section = new(Context.System, Context.Self.Path.Name);
+    private readonly Store _store = PluginSection.StoreOf(Context.System, Context.Self.Path.Name);
     private readonly PayloadCodec _codec = PluginSection.CodecOf(Context.System, Context.Self.Path.Name, PluginSection.JournalFallback);
     private readonly TurnsById _turns = new();
 
@@ -20,7 +20,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
     private readonly ConcurrentDictionary<string, long> _ahead = new();
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
-        _section.CheckHealthAsync();
+        _store.CheckHealthAsync();
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _deletions.RunAsync(persistenceId, async () =>
@@ -34,7 +34,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
         Action<IPersistentRepresentation> recoveryCallback)
     {
-        var (partition, series) = (await _section.PartitionAsync(persistenceId).ConfigureAwait(false), SeriesNames.Events(persistenceId));
+        var (partition, series) = (_store.PartitionOf(persistenceId), SeriesNames.Events(persistenceId));
         long read = 0;
         await foreach (var page in partition.ReadAsync(series, fromSequenceNr, toSequenceNr).ConfigureAwait(false))
         {
@@ -84,8 +84,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
 
         async Task<IImmutableList<Exception?>?> AppendAsync()
         {
-            var store = await _section.StoreAsync().ConfigureAwait(false);
-            foreach (var write in writes) await store.PartitionOf(write.Id).Appender.AppendAsync(write).ConfigureAwait(false);
+            foreach (var write in writes) await _store.PartitionOf(write.Id).Appender.AppendAsync(write).ConfigureAwait(false);
             return rejections.TrueForAll(static rejection => rejection is null) ? null : ImmutableList.CreateRange(rejections);
         }
     }
@@ -101,7 +100,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         {
             long last = Math.Min(toSequenceNr, await highest.ConfigureAwait(false));
             if (last <= 0) return Task.CompletedTask;
-            var partition = await _section.PartitionAsync(persistenceId).ConfigureAwait(false);
+            var partition = _store.PartitionOf(persistenceId);
             try
             {
                 var request = Request.Of("JOURNAL.TRIM", partition.Key, persistenceId).Add(last);
@@ -117,6 +116,6 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         }
     }
 
-    private Task<long> HighestAsync(string id, CancellationToken cancellation) => _turns.RunAsync(id, async () =>
-        await (await _section.PartitionAsync(id).ConfigureAwait(false)).HighestAsync(id).ConfigureAwait(false), cancellation);
+    private Task<long> HighestAsync(string id, CancellationToken cancellation) =>
+        _turns.RunAsync(id, () => _store.PartitionOf(id).HighestAsync(id), cancellation);
 }

@@ -9,7 +9,7 @@ namespace Akka.Persistence.Replicated;
 /// </summary>
 internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSystem system) : Lease(settings)
 {
-    private readonly PluginSection _section = new(system, ReplicatedPersistence.LeaseId, settings.LeaseConfig);
+    private readonly Store _store = PluginSection.StoreOf(system, ReplicatedPersistence.LeaseId, settings.LeaseConfig);
     private readonly TurnsById _turns = new();
 
     /// <summary>It changes with each release, which may reach the shard once more after the next acquisition.</summary>
@@ -31,7 +31,7 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
         if (tenure.Left == TimeSpan.Zero) throw new LeaseTimeoutException($"The lease {Settings.LeaseName} was granted too late.");
         _ = RenewAsync(_tenure = tenure, _token);
         return true;
-    }, _section.Life);
+    }, _store.Life);
 
     public override Task<bool> Release() => _turns.RunAsync("", async () =>
     {
@@ -41,12 +41,12 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
         await (_tenure?.Renewal ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await AskAsync(token, TimeSpan.Zero).ConfigureAwait(false);
         return true;
-    }, _section.Life);
+    }, _store.Life);
 
     private async Task RenewAsync(Tenure tenure, Guid token)
     {
         Exception? cause = null;
-        while (!_section.Life.IsCancellationRequested)
+        while (!_store.Life.IsCancellationRequested)
         {
             var pause = cause is null ? Times.HeartbeatInterval : Times.HeartbeatInterval / 10;
             await Task.Delay(TimeSpan.FromTicks(Math.Min(pause.Ticks, tenure.Left.Ticks))).ConfigureAwait(false);
@@ -64,7 +64,7 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
             }
         }
 
-        if (!tenure.End() || _section.Life.IsCancellationRequested) return;
+        if (!tenure.End() || _store.Life.IsCancellationRequested) return;
         var loss = new LeaseException($"The lease {Settings.LeaseName} is lost, because it was not renewed in time.", cause);
         system.Log.Warning(cause, "{0}", loss.Message);
         tenure.OnLost?.Invoke(loss);
@@ -72,6 +72,7 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
 
     private async Task<bool> AskAsync(Guid token, TimeSpan duration)
     {
+        var partition = _store.PartitionOf(Settings.LeaseName);
         try
         {
             return (await SendAsync().WaitAsync(Times.OperationTimeout).ConfigureAwait(false)).Number == 1;
@@ -85,12 +86,10 @@ internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSyste
             throw new LeaseException($"The lease {Settings.LeaseName}: {failure.Message}", failure);
         }
 
-        async Task<Reply> SendAsync()
+        Task<Reply> SendAsync()
         {
-            var partition = await _section.PartitionAsync(Settings.LeaseName).ConfigureAwait(false);
             var request = Request.Of("JOURNAL.LEASE", partition.Key, Settings.LeaseName, $"{Settings.OwnerName} {token}");
-            request.Add((long)duration.TotalMilliseconds);
-            return await partition.CallForLeaseAsync(request, Times.OperationTimeout).ConfigureAwait(false);
+            return partition.CallForLeaseAsync(request.Add((long)duration.TotalMilliseconds), Times.OperationTimeout);
         }
     }
 }

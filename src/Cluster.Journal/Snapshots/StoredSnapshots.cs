@@ -9,7 +9,6 @@ internal sealed class StoredSnapshots(Partition partition, string id, string? cl
     /// <summary>Returns the number of parts.</summary>
     public async Task<int> SaveAsync(SnapshotMetadata metadata, ReadOnlyMemory<byte> bytes)
     {
-        if (claim is null) await partition.Origin.EnsureAsync().ConfigureAwait(false);
         long token = TokenAbove(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << RandomBits);
         int parts = 1 + (bytes.Length - 1) / PartBytes;
         for (int part = 0; part < parts;)

@@ -34,7 +34,8 @@ internal sealed class SqlApplication : IAsyncDisposable
             """);
         Config common = $$"""
             connection-string = "{{connection.Replace('\\', '/')}}", provider-name = "{{(_isSqlite ? "SQLite.MS" : "PostgreSQL.15")}}"
-            journal-sequence-retrieval { query-delay = 10ms, max-tries = 1 }, refresh-interval = 100ms
+            journal-sequence-retrieval { query-delay = 10ms, max-tries = 1 }
+            refresh-interval = 100ms
             write-plugin = old.journal, circuit-breaker.call-timeout = 90s, recovery-event-timeout = 90s, query-throttle-timeout = 90s
             {{adapters}}
             {{settings}}

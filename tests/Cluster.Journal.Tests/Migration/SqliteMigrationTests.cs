@@ -27,6 +27,7 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
         await actors[2].PersistAsync(Events(2));
         if (settings != "") await sql.ExecuteAsync("DELETE FROM event_journal WHERE is_deleted"); // as the older plugins leave it
 
+        if (settings != "") Assert.Contains("';", await shared.Node.JournalAsync(1, [.. sql.Migrate, "--tag-separator", ","]));
         Assert.Contains("compared 4 ids, 142 events and 3 snapshots", await shared.Node.JournalAsync(0, sql.Migrate));
         Assert.Equal(122, await sql.AssertSameAsync(ids));
         var old = await sql.App.ListAsync(sql.OldQueries.EventsByTag("é", Offset.NoOffset()).Take(71));
@@ -64,7 +65,8 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
             """);
         await (await sql.OldAsync("reborn")).PersistAsync(new Noted("again"));
 
-        Assert.Contains("row 2 of 'edited' has no serializer id", await shared.Node.JournalAsync(1, sql.Migrate));
+        Assert.Contains("has finished", await shared.Node.JournalAsync(2, sql.Migrate));
+        Assert.Contains("row 2 of 'edited' has no serializer id", await shared.Node.JournalAsync(1, [.. sql.Migrate, "--again"]));
         Assert.Contains("migration is unfinished", (await Record.ExceptionAsync(() => sql.App.RecoverAsync("late")))?.Message);
         await shared.Node.JournalAsync(0, [.. sql.Migrate, "--serializer-id", "-4711"]);
         await sql.ExecuteAsync("UPDATE journal SET identifier = -4711 WHERE identifier IS NULL");

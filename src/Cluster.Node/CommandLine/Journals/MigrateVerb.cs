@@ -22,6 +22,7 @@ internal static class MigrateVerb
             Text(SqlDatabase.PostgreSql, "CONNECTION", connection), Text(SqlDatabase.SqlServer, "CONNECTION", connection),
             Text(SqlDatabase.Sqlite, "FILE", "The database, or its connection string."),
             new Option<bool>("--follow") { Description = "Keeps copying new events until it is stopped. The journal stays closed." },
+            new Option<bool>("--again") { Description = "Repeats a finished migration, unless an application has written since." },
             Text("--snapshots-from", "CONNECTION", "Another database of the same kind, which has the snapshots."),
             Text("--schema", "NAME", "The schema of the tables."),
             Text("--journal-table", "NAME", "For a table that has none of the plugin's usual names."),
@@ -52,7 +53,7 @@ internal static class MigrateVerb
                 tables, parsed.GetValue<string?>("--tag-separator") ?? ";", parsed.GetValue<int?>("--serializer-id"));
             console.Output.WriteLine($"reading {events.Name}: {tables}");
             var store = await OpenAsync(parsed, life.Token);
-            var target = await MigrationTarget.ClaimAsync(store, $"{tables.Journal.Name} of {events.Name}");
+            var target = await MigrationTarget.ClaimAsync(store, $"{tables.Journal.Name} of {events.Name}", parsed.GetValue<bool>("--again"));
             using var progress = new ProgressLine(console.Error);
             var migration = new Migration(source, target, console.Output, progress, life.Token);
             return await migration.RunAsync(parsed.GetValue<bool>("--follow")) ? ExitCode.Ok : ExitCode.Failed;

@@ -36,6 +36,7 @@ internal sealed class Migration(SqlJournal source, MigrationTarget target, TextW
             await target.OpenAsync();
             Say($"both sides are equal, and the journal {target.Store.Settings.Name} is open");
             Say($"a projection at offset {_ordering} goes on at {Feed.OffsetAfter(_ordering)}; `cluster journal offset` converts others");
+            Say("give the new plugins the event adapters and the `serializer` of the old plugins' sections");
             return true;
         }
 
@@ -75,6 +76,7 @@ internal sealed class Migration(SqlJournal source, MigrationTarget target, TextW
                 Show($"comparing: {++done} of {all.Length} ids");
             }
         });
+        if (all.Length > ids.Count) Say($"removed {all.Length - ids.Count} ids that the source no longer has");
         Say($"compared {ids.Count} ids, {events} events and {snapshots} snapshots");
         return [.. unequal.Order(StringComparer.Ordinal)];
     }

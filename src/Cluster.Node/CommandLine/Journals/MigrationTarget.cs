@@ -10,7 +10,7 @@ internal sealed class MigrationTarget(Store store, string source)
     public string Claim { get; } = $"{(char)PartitionState.Migrating}{Guid.NewGuid():N} {source}";
 
     /// <exception cref="NodeRefusedException">The journal has other data. It stays as it was.</exception>
-    public static async Task<MigrationTarget> ClaimAsync(Store store, string source)
+    public static async Task<MigrationTarget> ClaimAsync(Store store, string source, bool mayRepeat)
     {
         var target = new MigrationTarget(store, source);
         string[] states = await Task.WhenAll(store.Partitions.Select(async partition =>
@@ -19,16 +19,22 @@ internal sealed class MigrationTarget(Store store, string source)
             throw Refusal(other[0] == PartitionState.Dropping ? "is being dropped" : $"is a copy of {other.Split(' ', 2)[^1]}");
 
         Partition[] unclaimed = [.. store.Partitions.Where(partition => states[partition.Number] == "")];
-        if ((await Task.WhenAll(unclaimed.Select(partition => partition.Origin.ReadAsync()))).Any(origin => origin != Origin.Empty)
+        if ((await Task.WhenAll(unclaimed.Select(partition => PeekAsync(partition, SeriesNames.Ids)))).Any(last => last > 0)
             || (await SnapshotIdsAsync(unclaimed)).Count > 0)
             throw Refusal("has been written by an application");
+        // The old tables may have been emptied since, and the new application may be reading.
+        if (!mayRepeat && states.All(state => state.StartsWith((char)PartitionState.Migrated)))
+        {
+            throw new NodeRefusedException($"the migration of {store.Settings.Name} has finished. If the old application has run since, "
+                + "add --again: that closes the journal, and deletes what the source no longer has");
+        }
+
         if (!await target.ReplaceAsync(number => (states[number], target.Claim)))
         {
             await target.ReplaceAsync(number => (target.Claim, states[number]));
             throw Refusal("has just been changed by an application or another migration");
         }
 
-        await Task.WhenAll(store.Partitions.Select(partition => partition.CallAsync(partition.Origin.Command.Add(target.Claim))));
         return target;
 
         NodeRefusedException Refusal(string cause) => new($"the journal {store.Settings.Name} {cause}: choose another name, "

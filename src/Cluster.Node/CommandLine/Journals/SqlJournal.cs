@@ -112,6 +112,8 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
         var mark = new SqlRow(row.GetString(0), NumberAt(row, 1), Feed.MigratedTime + NumberAt(row, 6), [], []);
         if (NumberAt(row, 7) != 0) return mark;
         string[] listed = (row[8] as string)?.Split(UnitSeparator) ?? [];
+        if (row[9] is string { Length: > 0 } text && !text.EndsWith(tagSeparator, StringComparison.Ordinal))
+            throw Unfit(row, $"has the tags '{text}', which do not end with the separator: name it with --tag-separator");
         string[] inline = (row[9] as string)?.Split(tagSeparator, StringSplitOptions.RemoveEmptyEntries) ?? [];
         // Without a column for the adapter's manifest, the plugin gives adapters that of the serializer.
         string manifest = row[11] as string ?? row[3] as string ?? "";

@@ -44,7 +44,7 @@ internal static class JournalScans
             byte kind = JournalKeys.Split(key, out var partition, out var name);
             if (kind == 0 || !(purpose == Purpose.Partitions ? TryAdd(named, partition) : IsAsked(ref call, partition))) continue;
             if (purpose == Purpose.Erase && kind != JournalKeys.State) call.Keys.Staged.Delete(key);
-            if (purpose == Purpose.Erase || (purpose == Purpose.Snapshots && (kind != JournalKeys.Snapshots || name.IsEmpty))) continue;
+            if (purpose == Purpose.Erase || (purpose == Purpose.Snapshots && kind != JournalKeys.Snapshots)) continue;
             call.Reply.Bulk(purpose == Purpose.Partitions ? partition : name);
             count++;
         }

@@ -53,7 +53,8 @@ internal static class MigrateVerb
                 tables, parsed.GetValue<string?>("--tag-separator") ?? ";", parsed.GetValue<int?>("--serializer-id"));
             console.Output.WriteLine($"reading {events.Name}: {tables}");
             var store = await OpenAsync(parsed, life.Token);
-            var target = await MigrationTarget.ClaimAsync(store, $"{tables.Journal.Name} of {events.Name}", parsed.GetValue<bool>("--again"));
+            var target = await MigrationTarget.ClaimAsync(
+                store, $"{tables.Journal.Name} of {events.Name}", parsed.GetValue<bool>("--again"));
             using var progress = new ProgressLine(console.Error);
             var migration = new Migration(source, target, console.Output, progress, life.Token);
             return await migration.RunAsync(parsed.GetValue<bool>("--follow")) ? ExitCode.Ok : ExitCode.Failed;

@@ -85,7 +85,7 @@ public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
         output.WriteLine($"{load.Acknowledged} acknowledged, {stored.Length} stored");
 
         static void Start(BankInstance instance, IEnumerable<BankInstance> seeds, int minimum = 3) =>
-            instance.Start([.. seeds], Patient, $"--Node:MinimumNodes={minimum}");
+            instance.Start([.. seeds], Patient, "--Node:Settings:cluster.election-timeout=3s", $"--Node:MinimumNodes={minimum}");
 
         async Task JoinAsync(params int[] places)
         {

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -22,11 +24,28 @@ public sealed class ReplicatedReadJournal :
     private readonly PayloadCodec _codec;
     private readonly EventAdapters _adapters;
 
-    internal ReplicatedReadJournal(ExtendedActorSystem system)
+    internal ReplicatedReadJournal(ExtendedActorSystem system, Config config)
     {
-        (_store, _codec) = (Store.Of(system), new PayloadCodec(system));
-        _adapters = Persistence.Instance.Apply(system).AdaptersFor(ReplicatedPersistence.JournalId);
+        string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
+        var journal = system.Settings.Config.GetConfig(path);
+        bool isReplicated = journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) == true;
+        if (path != ReplicatedPersistence.JournalId && !(isReplicated && PluginSection.IsSeparate(system, config.WithFallback(journal))))
+        {
+            system.Log.Warning("write-plugin has no effect: {0} is no replicated journal with separate = on. Queries use {1}",
+                path, ReplicatedPersistence.JournalId);
+            journal = system.Settings.Config.GetConfig(path = ReplicatedPersistence.JournalId);
+        }
+
+        PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin"]);
+        (_store, _codec) = (PluginSection.StoreOf(system, path, config.WithFallback(journal)), new PayloadCodec(system));
+        _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);
     }
+
+    /// <summary>
+    /// Where a projection goes on after `cluster journal migrate`, if it had reached that offset of Akka.Persistence.Sql.
+    /// An offset of the replicated journal stays as it is, so every stored one may pass here.
+    /// </summary>
+    public static Sequence FromSqlOffset(long offset) => new(offset is > 0 and <= Feed.OrderingMax ? Feed.OffsetAfter(offset) : offset);
 
     /// <summary>Each id that has ever had an event, once, and then the new ones.</summary>
     public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
@@ -98,7 +117,7 @@ public sealed class ReplicatedReadJournal :
         if (StoredEvent.Read(entry) is not { IsGap: false } stored) return [];
         object payload = _codec.Read(stored.Payload);
         object[] events = [.. _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events];
-        long offset = Feed.OffsetOf(stored.Time, _store.PartitionOf(id));
+        long offset = Feed.OffsetOf(stored.Time, Store.NumberOf(id));
         return [.. events.Select((one, i) =>
             new EventEnvelope(new Sequence(i == events.Length - 1 ? offset : offset - 1), id, number, one, stored.Timestamp, stored.Tags))];
     }

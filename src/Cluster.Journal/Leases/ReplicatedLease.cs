@@ -9,7 +9,7 @@ namespace Akka.Persistence.Replicated;
 /// </summary>
 internal sealed class ReplicatedLease(LeaseSettings settings, ExtendedActorSystem system) : Lease(settings)
 {
-    private readonly Store _store = Store.Of(system);
+    private readonly Store _store = PluginSection.StoreOf(system, ReplicatedPersistence.LeaseId, settings.LeaseConfig);
     private readonly TurnsById _turns = new();
 
     /// <summary>It changes with each release, which may reach the shard once more after the next acquisition.</summary>

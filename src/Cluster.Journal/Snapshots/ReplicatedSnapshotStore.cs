@@ -1,14 +1,12 @@
-using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence.Snapshot;
 
 namespace Akka.Persistence.Replicated;
 
 /// <summary>The snapshot store plugin.</summary>
-internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
+internal sealed class ReplicatedSnapshotStore : SnapshotStore
 {
-    private readonly Store _store = Store.Of(Context.System);
-    private readonly PayloadCodec _codec = new((ExtendedActorSystem)Context.System, config.GetString("serializer"));
+    private readonly Store _store = PluginSection.StoreOf(Context.System, Context.Self.Path.Name);
+    private readonly PayloadCodec _codec = PluginSection.CodecOf(Context.System, Context.Self.Path.Name, PluginSection.SnapshotFallback);
     private readonly TurnsById _turns = new();
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
@@ -16,12 +14,12 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
 
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _turns.RunAsync(persistenceId, () => Of(persistenceId).LoadAsync(criteria), cancellationToken);
+        _turns.RunAsync(persistenceId, () => Of(persistenceId).LoadAsync(criteria, _codec), cancellationToken);
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         var snapshots = Of(metadata.PersistenceId);
-        var bytes = snapshots.Encode(snapshot);
+        var bytes = _codec.Encode(snapshot);
         return _turns.RunAsync(metadata.PersistenceId, () => snapshots.SaveAsync(metadata, bytes), cancellationToken);
     }
 
@@ -34,5 +32,5 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         _turns.RunAsync(persistenceId, () => Of(persistenceId).DeleteAsync(criteria), cancellationToken);
 
-    private StoredSnapshots Of(string id) => new(_store, _codec, id);
+    private StoredSnapshots Of(string id) => new(_store.PartitionOf(id), id);
 }

@@ -4,7 +4,7 @@ namespace Cluster.Hosting;
 
 /// <summary>
 /// Kestrel and Akka's handshake need the thread pool, which adds only about two threads a second when all are blocked. So the minimum
-/// is raised while a probe waits there, and set back when the probe has run.
+/// is raised while a probe waits there. It stays so until the node stops, because those threads may still be blocked.
 /// </summary>
 internal static class PoolRelief
 {
@@ -12,34 +12,29 @@ internal static class PoolRelief
 
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The nodes of a process must not take each other's minimum for the application's.</summary>
-    private static readonly Lock OneNode = new();
+    public static void Start(Task end, ILogger log) =>
+        new Thread(() => Watch(end, log)) { IsBackground = true, Name = "pool-relief" }.Start();
 
-    public static void Start(Task end, ILogger log) => new Thread(() =>
+    private static void Watch(Task end, ILogger log)
     {
-        while (!end.Wait(Step))
+        ThreadPool.GetMinThreads(out int usual, out int ports);
+        int raised = usual;
+        for (int before = raised; !end.Wait(Step); before = raised)
         {
             var probe = new TaskCompletionSource();
             ThreadPool.UnsafeQueueUserWorkItem(static one => one.SetResult(), probe, preferLocal: false);
-            lock (OneNode) Await(probe.Task, log);
-        }
-    }) { IsBackground = true, Name = "pool-relief" }.Start();
+            for (var used = Environment.CpuUsage.TotalTime; !probe.Task.Wait(Step); used = Environment.CpuUsage.TotalTime)
+            {
+                // More threads do not help a pool that computes.
+                if (Environment.CpuUsage.TotalTime - used > Step * Environment.ProcessorCount / 2) continue;
+                ThreadPool.GetMaxThreads(out int most, out _);
+                raised = Math.Max(raised, Math.Min(ThreadPool.ThreadCount + ThreadsPerStep, Math.Min(most, ThreadsMax)));
+                ThreadPool.SetMinThreads(raised, ports);
+            }
 
-    private static void Await(Task probe, ILogger log)
-    {
-        ThreadPool.GetMinThreads(out int usual, out int ports);
-        ThreadPool.GetMaxThreads(out int most, out _);
-        int raised = usual;
-        for (var used = Environment.CpuUsage.TotalTime; !probe.Wait(Step); used = Environment.CpuUsage.TotalTime)
-        {
-            // More threads do not help a pool that computes.
-            if (Environment.CpuUsage.TotalTime - used > Step * Environment.ProcessorCount / 2) continue;
-            raised = Math.Max(raised, Math.Min(ThreadPool.ThreadCount + ThreadsPerStep, Math.Min(most, ThreadsMax)));
-            ThreadPool.SetMinThreads(raised, ports);
+            if (raised > before) log.LogWarning("the application has blocked the thread pool, whose minimum is {Threads} now", raised);
         }
 
-        if (raised == usual) return;
-        ThreadPool.SetMinThreads(usual, ports);
-        log.LogWarning("the application has blocked the thread pool, which has {Threads} threads now", ThreadPool.ThreadCount);
+        if (raised > usual) ThreadPool.SetMinThreads(usual, ports);
     }
 }

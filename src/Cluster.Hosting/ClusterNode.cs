@@ -283,7 +283,6 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         try
         {
             if (_stop.Task.IsCompleted) return;
-            if (_options.RelieveThreadPool) PoolRelief.Start(_ended.Task, Log);
             var (created, mark) = await CreateHostAsync().ConfigureAwait(false);
             await using var host = created;
             await host.StartAsync().ConfigureAwait(false);

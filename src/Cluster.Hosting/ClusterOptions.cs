@@ -56,9 +56,6 @@ public sealed class ClusterOptions
     /// <summary>The name or number of their remoting port. The default is the discovered one, or else that of this node.</summary>
     public string? DiscoveryPort { get; set; }
 
-    /// <summary>Whether to raise the minimum of the process's thread pool while all its threads are blocked.</summary>
-    public bool RelieveThreadPool { get; set; }
-
     /// <param name="overrides">As -D takes them.</param>
     internal LoadedSettings Load(params string[] overrides)
     {

@@ -57,40 +57,6 @@ public class StarvedPoolTests
         }
     }
 
-    [Fact]
-    public async Task With_relief_a_node_joins_and_HTTP_answers_while_the_application_blocks_the_pool()
-    {
-        ThreadPool.GetMinThreads(out int usual, out _);
-        var (first, released) = (await ClusterNode.StartAsync(options => options.RelieveThreadPool = true), new ManualResetEventSlim());
-        try
-        {
-            // The pool would take minutes to add that many threads.
-            for (int i = 0; i < usual + 600; i++) ThreadPool.QueueUserWorkItem(_ => released.Wait());
-            var answered = new ManualResetEventSlim();
-            var reply = Task.Factory.StartNew(async () =>
-            {
-                await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(first.SeedAddress));
-                using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-                using var response = await http.GetAsync(new Uri(second.HttpAddress, "health/live"));
-                answered.Set();
-                return response.StatusCode;
-            }, default, TaskCreationOptions.PreferFairness, TaskScheduler.Default).Unwrap();
-            Assert.True(answered.Wait(Client.Patience), $"{reply.Exception}");
-            Assert.Equal(HttpStatusCode.OK, await reply);
-        }
-        finally
-        {
-            released.Set();
-            await first.DisposeAsync();
-        }
-
-        await Client.EventuallyAsync(async () =>
-        {
-            ThreadPool.GetMinThreads(out int least, out _);
-            Assert.Equal(usual, least);
-        });
-    }
-
     private static void WhileStarved(Action test)
     {
         ThreadPool.GetMinThreads(out int least, out _);

@@ -40,7 +40,7 @@ public sealed class PartedKeysTests
     [InlineData("its keys include 'b', 'a'", "MSET b 1 a 1")]
     [InlineData("that was 'a'; its keys include 'b'", "EVAL \"return redis.call('EXISTS', 'a')\" 1 b")]
     public async Task The_reason_names_keys_and_client(string keys, string command) => Assert.Matches(
-        $@"--force; {keys}; the client is 127.0.0.1:\d+ name=mailer\s",
+        $@"--force; {keys}; the client is 127.0.0.1:\d+ name=mailer$",
         await RepeatDuringMoveAsync("2 RATE 1b", "CLIENT SETNAME mailer", command));
 
     [Fact]

@@ -22,7 +22,7 @@ internal static class JournalCommands
             Changing(EventChanges.Trim)),
         Of("journal.state", 2, Reads, OneKey, "key", "Returns the state of a migration or drop.", Get),
         Of("journal.claim", 4, Administers | CommandTraits.Removes, OneKey, "key old new", "Replaces that state.", Claim),
-        Of("journal.import", -8, Administers, OneKey, "key claim event [event ...]", "Sets events with their times.",
+        Of("journal.import", -8, Administers, OneKey, "key claim id time number count word [word ...]", "Sets events with their times.",
             Changing(EventChanges.Import, claimAt: 2)),
         Of("journal.forget", 5, Administers, OneKey, "key id time claim", "Removes a persistence id that has no events.",
             Changing(EventChanges.Forget, claimAt: 4)),

@@ -33,7 +33,8 @@ public sealed class PipelineOrderTests : ShardTestKit
     [Trait("Guarantee", "G17")]
     public async Task Scan_and_count_at_a_new_leader_include_every_acknowledged_key()
     {
-        using var shards = Start(nodes: 3);
+        // The next leader must outlast the time in which it hears no follower.
+        using var shards = Start(nodes: 3, electionSeconds: 2);
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "<key1>", "1");
         var leader = await LeaderOf(shards);
         long before = leader.Cell.AppendedLsn;

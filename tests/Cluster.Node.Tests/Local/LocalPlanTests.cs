@@ -42,7 +42,7 @@ public class LocalPlanTests
             example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
             Assert.Equal(
                 example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword },
-                settings with { SeedNodes = [] });
+                settings with { SeedNodes = [], MemoryLimit = null });
             Assert.Equal(example.SeedNodes, settings.SeedNodes.AsEnumerable());
         }
     }

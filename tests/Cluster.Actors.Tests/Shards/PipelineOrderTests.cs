@@ -29,7 +29,7 @@ public sealed class PipelineOrderTests : ShardTestKit
         });
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     [Trait("Guarantee", "G17")]
     public async Task Scan_and_count_at_a_new_leader_include_every_acknowledged_key()
     {

@@ -178,7 +178,7 @@ public sealed class CheapChangeTests : ShardTestKit
 
     private async Task<TestShards> Start(int nodes)
     {
-        var shards = new TestShards(Sys, nodes, bufferBytes: 64 << 10);
+        var shards = new TestShards(Sys, nodes, usual => usual with { WriteTimeout = TimeSpan.FromSeconds(30) }, bufferBytes: 64 << 10);
         shards.StartAll();
         await shards.Nodes[0].Client().GetUntilAnswered(0, "missing");
         return shards;

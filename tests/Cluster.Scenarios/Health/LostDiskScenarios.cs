@@ -48,6 +48,12 @@ public sealed class LostDiskScenarios
         string before = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
         await old.SendAsync("SET", "late", "1");
         await ArchiveCommand.HasCaughtUpAsync(old);
+        // The idle meta shard reaches that moment in the archive later than the data.
+        await Poll.UntilAsync("the archive covers that moment", async () =>
+        {
+            using var trial = NodeProcess.Start(old.Log, ["archive", "restore", "--from", archive, "--time", before, "--dry-run"]);
+            return await trial.ExitCodeAsync() == 0 ? null : string.Join('\n', trial.Errors);
+        }, Poll.ByProcess);
         await old.StopAsync();
         string replaced = Directory.GetDirectories(archive).Single(path => Guid.TryParse(Path.GetFileName(path), out _));
         await next.RunAsync($"archive restore --from {archive} --latest --to DIR");

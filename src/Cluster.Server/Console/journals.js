@@ -56,7 +56,7 @@ async function eventList(journal, id, from, signal) {
    *   manifest: string, payload: string, omitted: number }[] }}
    */
   const { events, highest, next } = await ask('journals/events', { journal, id, from }, { signal });
-  return card([link('journals', { journal }, journal), ` / ${id}`],
+  return card(link('journals', { journal }, `${journal} / ${id}`),
     next ? link('journals', { journal, id, from: next }, 'Next page', 'button') : '',
     events.length === 0 ? empty('No events', `The highest sequence number is ${number(highest)}.`) : table('Events', events, [
       ['Number', row => number(row.number), 'number'],

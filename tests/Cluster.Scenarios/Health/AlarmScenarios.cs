@@ -216,9 +216,10 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "damaged merge-failed")]
     public async Task A_damaged_key_is_deleted_and_what_blocks_a_merge_is_removed()
     {
-        using var node = await AloneAsync("cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.scrub.interval=1s");
+        using var node = await AloneAsync(
+            "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.scrub.interval=1s", "cluster.wal-keep-bytes=0");
         await node.SendAsync("SET", "balance", "1000000017");
-        await FillAsync(node, 20);
+        await FillAsync(node, 80); // Otherwise the record is still in memory, and repairs the file.
         string segment = Directory.GetFiles(ShardOf(node), "wal-*.seg").Min()!;
         using (var file = File.OpenHandle(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
             RandomAccess.Write(file, new byte[4], File.ReadAllBytes(segment).AsSpan().IndexOf("1000000017"u8));
@@ -227,7 +228,7 @@ public sealed class AlarmScenarios : IDisposable
         await node.IsHealthyAsync();
 
         var obstacle = Directory.CreateDirectory(Path.Combine(ShardOf(node), "shard.manifest.tmp"));
-        for (int round = 0; round < 4; round++) await FillAsync(node, 20);
+        for (int round = 0; round < 3; round++) await FillAsync(node, 80);
         await node.AlarmAsync("merge-failed", "restart");
         obstacle.Delete();
         await node.StopAsync();

@@ -37,6 +37,20 @@ public sealed class MoveFaultTests
     });
 
     [Fact]
+    public void A_pause_is_undone_if_its_driver_dies_and_the_next_driver_finishes_the_move() => Script.Run(WithMoves, script =>
+    {
+        BeginSplit(script, bytesPerSecond: 3000);
+        var driver = script.Leader.Node;
+        script.Until(() => script.World.Moves!.Checker.IsPaused(0));
+
+        Script.Crash(driver, losesPower: true);
+
+        script.Until(() => script.World.Coverage.PausesUndone > 0);
+        script.Open(driver);
+        AwaitFinish(script);
+    });
+
+    [Fact]
     public void A_driver_whose_replica_is_closed_does_not_keep_breaking_the_copy_of_the_next() => Script.Run(WithMoves, script =>
     {
         BeginSplit(script, bytesPerSecond: 3000);

@@ -89,6 +89,7 @@ internal sealed class Coverage
     /// <summary>The paths that a few hundred seeds should have taken and have not.</summary>
     public IEnumerable<string> Missing() => All()
         .Where(static path => path is (not (nameof(KeysUndecided) or nameof(SnapshotsRestarted) or nameof(TopologiesApart)), 0))
+        .Where(static path => path.Name != nameof(PausesUndone)) // It needs a crash within milliseconds, which MoveFaultTests causes.
         .Select(static path => path.Name);
 
     public override string ToString() => string.Join(", ", All().Select(static path => $"{path.Name} {path.Count}"));

@@ -147,11 +147,15 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         {
             var (batch, isUnknown) = (call.Batch!, IsUnknown(call.Failed));
             int home = CommandHome.Of(batch, 0, router.Map, gone);
+
+            // WAIT has no keys, and asks about the replicas of this shard.
+            bool hasKeys = batch[0].Kind == CommandKind.Call;
             if (isUnknown) batch.AdoptReplies(call.Failed!);
+            else if (!hasKeys) batch.SetError(0, ShardErrors.Stopping);
             else if (home == CommandHome.Several) batch.SetError(0, Rerouting.Parted);
             call.Failed?.Release();
             call.Failed = null;
-            if (isUnknown || home == CommandHome.Several)
+            if (isUnknown || !hasKeys || home == CommandHome.Several)
             {
                 call.MarkDone();
                 batch.Complete();

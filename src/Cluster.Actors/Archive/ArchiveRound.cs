@@ -37,6 +37,10 @@ internal sealed class ArchiveRound(
     /// <summary>Monotonic µs.</summary>
     public long DueAt { get; private set; } = firstAt;
 
+    /// <summary>A task that has passed to another node never runs here again, so its last failure must not keep an alarm.</summary>
+    /// <param name="mayUpload">False if all uploads rest, which says nothing about this one.</param>
+    public bool IsFailing(bool mayUpload) => Failure is not null && (IsWanted || !mayUpload);
+
     public Task<bool> Begin(long now, CancellationToken cancellation)
     {
         IsRunning = true;

@@ -45,7 +45,6 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly ArchiveRound _takeover;
     private readonly ArchiveRound _newest;
     private readonly ArchiveRound _info;
-    private readonly ArchiveRound _infoCheck;
     private readonly ShardDirectory _directory;
     private readonly ArchiveHeartbeat _heartbeat;
     private readonly ArchiveSlots _slots;
@@ -99,7 +98,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             new("the heartbeat", took => took + (archive.HeartbeatFailure is null ? archive.Settings.HeartbeatInterval : 5 * Second),
                 BeatAsync, () => MayUpload() && _heartbeat.HasGoodNews),
         ];
-        (_lease, _takeover, _newest, _info, _infoCheck) = (_rounds[0], _rounds[1], _rounds[2], _rounds[6], _rounds[7]);
+        (_lease, _takeover, _newest, _info) = (_rounds[0], _rounds[1], _rounds[2], _rounds[6]);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -291,8 +290,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         {
             _archive.Report = new ArchiveReport(
                 _archiver.Address, _archiver.IsExcluded, shards,
-                [.. _rounds.Where(round => round.Failure is not null && (round != _infoCheck || round.IsWanted))
-                    .Select(static round => $"{round.Name}: {round.Failure}")]);
+                [.. _rounds.Where(round => round.IsFailing(_archiver.MayUpload)).Select(static round => $"{round.Name}: {round.Failure}")]);
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);

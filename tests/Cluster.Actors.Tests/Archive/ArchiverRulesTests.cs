@@ -10,6 +10,14 @@ namespace Cluster.Actors.Tests.Archive;
 
 public sealed class ArchiverRulesTests
 {
+    [Theory, InlineData(true, true, true), InlineData(false, false, true), InlineData(false, true, false)]
+    public void A_failure_ends_when_its_task_passes_to_another_node(bool isWanted, bool mayUpload, bool isFailing)
+    {
+        var round = new ArchiveRound("test", TimeSpan.FromSeconds(1), static _ => Task.FromResult(false), () => isWanted);
+        round.Failed("another leader was first", now: 0);
+        Assert.Equal(isFailing, round.IsFailing(mayUpload));
+    }
+
     [Fact]
     public void Retries_back_off_to_five_minutes_and_reset_after_a_success()
     {

@@ -103,7 +103,8 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
             await survivor.StartAsync();
             await CompareAsync(survivor, Now);
             using (var client = survivor.Connect())
-                await Poll.UntilAsync("no move is under way", () => StatusWithAsync(client, "life=planned"));
+                await Poll.UntilAsync("no move is under way", async () =>
+                    await StatusWithAsync(client, "life=planned") ?? await StatusWithAsync(client, "state=sealed"));
             await ReshardAsync(survivor, "4");
             await CompareAsync(survivor, Now);
         }

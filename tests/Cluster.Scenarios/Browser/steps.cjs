@@ -161,7 +161,7 @@ const steps = {
 
   async killedLeader(visitor, name) {
     await visitor.sees(`${name}: no answer`);
-    await visitor.sees('Start that node');
+    await visitor.sees(`Start ${name}, or check the network`);
     await visitor.sees('one more failure can stop that');
     await visitor.page.locator(`.events li:nth-last-child(n+${earlierEvents + 1})`).getByText(`took over from ${name}`).first().waitFor();
     await visitor.sees(`${name} is unreachable`);

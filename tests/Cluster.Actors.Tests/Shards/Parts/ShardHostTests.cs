@@ -65,20 +65,16 @@ public sealed class ShardHostTests : IDisposable, IBatchOwner
     [Fact]
     public void A_blocked_client_of_a_dropped_shard_goes_to_the_child_before_that_runs()
     {
-        var (router, batch) = (_node.Services.Router, CommandBatch.Rent());
-        _host.Stop();
-        _host = new ShardHost(_node.Services with { HasSuccessor = () => true }, _node.Local, _node, _node);
-        _host.Start();
-        batch.Add(CommandKind.Get, "jobs"u8);
-        (batch.Owner, batch.Blocked) = (this, new BlockedCall(router.QueueOf(0), timeoutMillis: 0));
-        Assert.True(router.QueueOf(0).Submit(batch));
-        RunAll();
-
-        router.Adopt(router.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]).Finished.Without(0));
-        _host.Stop();
-        BlockedClients.PassOn(router, gone: 0);
-        Assert.False(batch.Blocked.IsDone);
+        var router = _node.Services.Router;
+        var call = DropShardUnder(batch => TestClient.AddCall(batch, "blpop", "jobs", "0"));
+        Assert.False(call.IsDone);
         Assert.Equal(1, router.QueueOf(router.Map.ShardOf(0, "jobs"u8)).Count);
+    }
+
+    [Fact]
+    public void A_wait_for_the_replicas_of_a_dropped_shard_ends()
+    {
+        Assert.True(DropShardUnder(batch => batch.Add(CommandKind.CountReplicas)).IsDone);
     }
 
     [Fact]
@@ -206,6 +202,25 @@ public sealed class ShardHostTests : IDisposable, IBatchOwner
     void IBatchOwner.Completed(CommandBatch batch) => batch.Release();
 
     public void Dispose() => _node.Dispose();
+
+    private BlockedCall DropShardUnder(Action<CommandBatch> addCommand)
+    {
+        var (router, batch) = (_node.Services.Router, CommandBatch.Rent());
+        var call = new BlockedCall(router.QueueOf(0), timeoutMillis: 0);
+        _host.Stop();
+        _host = new ShardHost(_node.Services with { HasSuccessor = () => true }, _node.Local, _node, _node);
+        _host.Start();
+        addCommand(batch);
+        (batch.Owner, batch.Blocked) = (this, call);
+        Assert.True(router.QueueOf(0).Submit(batch));
+        RunAll();
+
+        router.Adopt(router.Map.WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]).Finished.Without(0));
+        _host.Stop();
+        Assert.False(call.IsDone);
+        BlockedClients.PassOn(router, gone: 0);
+        return call;
+    }
 
     private void RestartWith(Configuration configuration, Reopening reopening)
     {

@@ -8,7 +8,8 @@ namespace Cluster.Actors.Tests.Shards;
 /// <summary>A connection as the shards see it: submits batches and waits for their replies, as text.</summary>
 internal sealed class TestClient(ShardRouter router) : IBatchOwner
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    /// <summary>Longer than the kit's patience, which tests use as a write timeout. So a slow shard shows by its own reply.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private static readonly string[] Refusals = ["CLUSTERDOWN", "TRYAGAIN", "LOADING"];
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
 
@@ -38,6 +39,7 @@ public sealed partial class PeerLink
         _outStream = Random.Shared.NextInt64(1, long.MaxValue);
         _outSent = 0;
         _outConfirmed = 0;
+        _brokerTurnAt = 0;
         _window.Reset();
         _outItems = 0;
         _large.DropAll(_port);
@@ -84,7 +86,6 @@ public sealed partial class PeerLink
         }
 
         long sentBefore = _outSent;
-        AppendBrokerItems(_window.Bytes);
         while (true)
         {
             if (UrgentWindowIsOpen && _port.TryTakeUrgent(out int shard, out var message))
@@ -93,10 +94,15 @@ public sealed partial class PeerLink
             }
             else if (!WindowIsOpen)
             {
+                TryAppendBrokerItem(BrokerTurn.Acknowledgement);
                 break;
             }
             else if (_turnsWithoutSnapshot >= TurnsPerSnapshot && TryAppendSnapshot())
             {
+            }
+            else if (IsBrokerTurn && TryAppendBrokerItem(BrokerTurn.Entries))
+            {
+                _turnsWithoutSnapshot++;
             }
             else if (IsLargeTurn)
             {
@@ -134,7 +140,7 @@ public sealed partial class PeerLink
         try
         {
             // The reply may have been queued after this turn began.
-            if (message is ForwardReply) AppendBrokerItems(_settings.InFlightBytesMax);
+            if (message is ForwardReply) AppendBrokerItemsBeforeReply();
             Append(shard, message);
         }
         finally
@@ -180,7 +186,7 @@ public sealed partial class PeerLink
             return;
         }
 
-        if (item is { Kind: PeerItemKind.ForwardReply, Sent: 0 }) AppendBrokerItems(_settings.InFlightBytesMax);
+        if (item is { Kind: PeerItemKind.ForwardReply, Sent: 0 }) AppendBrokerItemsBeforeReply();
         int offset = item.Sent;
         int piece = Math.Min(PeerItem.PartBytesMax, item.Length - offset);
         _out.U8((byte)PeerItemKind.Part);

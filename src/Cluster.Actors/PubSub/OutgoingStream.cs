@@ -36,6 +36,9 @@ internal sealed class OutgoingStream
     /// <summary>The first block holds the offset <see cref="Acknowledged"/>.</summary>
     private readonly RingDeque<byte[]> _blocks = new();
 
+    /// <summary>The end of the last entry that a reply must not overtake.</summary>
+    private long _orderedEnd;
+
     public long Id { get; } = Random.Shared.NextInt64(1, long.MaxValue);
 
     public long Acknowledged { get; private set; }
@@ -48,6 +51,9 @@ internal sealed class OutgoingStream
 
     public bool MaySend => Sent < End && Sent - Acknowledged < WindowBytes;
 
+    /// <summary>Only a backlog of published messages and of subscriber counts lets replies pass.</summary>
+    public bool PrecedesReplies => Sent < _orderedEnd || End - Sent <= BlockBytes;
+
     public void Append(EntryKind kind, ReadOnlySpan<byte> fields = default, ReadOnlySpan<byte> name = default,
         ReadOnlySpan<byte> rest = default)
     {
@@ -58,6 +64,7 @@ internal sealed class OutgoingStream
         Write(fields);
         Write(name);
         Write(rest);
+        if (kind is not (EntryKind.Message or EntryKind.Subscribers)) _orderedEnd = End;
     }
 
     /// <summary>The next bytes to send; empty if there are none or the window is full.</summary>

@@ -2,6 +2,14 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.PubSub;
 
+/// <summary>What the link has room for. A due acknowledgement is sent in every turn.</summary>
+internal enum BrokerTurn
+{
+    Acknowledgement,
+    BeforeReply,
+    Entries,
+}
+
 /// <summary>
 /// Another node's broker as this node sees it: its subscriptions, and a stream of entries in each direction
 /// (docs/design/publish-subscribe.md). The link to that node calls the public members, and the broker the others. Both hold its lock.
@@ -90,17 +98,19 @@ internal sealed partial class PeerBroker(Broker broker, Guid node)
     }
 
     /// <summary>Writes the body of the next item. Returns false if there is nothing to send.</summary>
-    public bool TryWrite(WireWriter to)
+    public bool TryWrite(WireWriter to, BrokerTurn turn = BrokerTurn.Entries)
     {
         lock (broker.Lock)
         {
-            if (!_isLinked || _out is null || !(_isAckDue || _out.MaySend)) return false;
+            if (!_isLinked || _out is null) return false;
+            bool hasEntries = _out.MaySend && (turn == BrokerTurn.Entries || (turn == BrokerTurn.BeforeReply && _out.PrecedesReplies));
+            if (!hasEntries && !_isAckDue) return false;
             _isAckDue = false;
             to.I64(_inId);
             to.I64(_inOffset);
             to.I64(_out.Id);
             to.I64(_out.Sent);
-            to.Raw(_out.Take());
+            if (hasEntries) to.Raw(_out.Take());
             return true;
         }
     }

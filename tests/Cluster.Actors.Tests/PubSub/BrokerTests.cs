@@ -81,6 +81,19 @@ public sealed class BrokerTests
     }
 
     [Fact]
+    public void A_reply_passes_a_backlog_of_messages_but_not_one_with_an_invalidation()
+    {
+        Subscribe();
+        using var item = new WireWriter();
+        Publish("news", "1");
+        Assert.True(_toB.TryWrite(item, BrokerTurn.BeforeReply));
+        Publish("news", new string('x', 100_000));
+        Assert.False(_toB.TryWrite(item, BrokerTurn.BeforeReply));
+        _toB.Send(EntryKind.AllKeysChanged);
+        Assert.True(_toB.TryWrite(item, BrokerTurn.BeforeReply));
+    }
+
+    [Fact]
     public void Messages_arrive_once_and_in_order_although_frames_are_lost()
     {
         Subscribe();

@@ -136,11 +136,12 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     private void Connect(IActorRef remote, long process, FrameSeal? seal)
     {
         TakeSeal(seal);
-        _heardAt = Environment.TickCount64;
         _backOff.Cancel();
         _refusal = "";
+        // Repeated hellos are no sign of life: a peer that hears nothing of this node sends them too, and confirms no frame.
         if (remote.Equals(_remote) && process == _remoteProcess) return;
 
+        _heardAt = Environment.TickCount64;
         if (_remote is not null && process != _remoteProcess)
         {
             _status.NoteLost();

@@ -91,6 +91,15 @@ public sealed partial class PeerLinkTests
         /// <summary>Puts a slow relay before this side's gate.</summary>
         public Task DelayHellos(TimeSpan delay) => _gate.Ask(delay, Limit);
 
+        /// <summary>Says hello again and again in the name of that node, as one does that hears nothing.</summary>
+        public void HearOnlyHellosOf(PeerAddress peer)
+        {
+            var hello = new Hello(PeerProtocolVersion.Current, ClusterId, 0, peer.Node, peer.Name, 1, Node, 1);
+            var (deaf, often) = (_system.ActorOf(Props.Create(() => new Sink<object>(Ignore))), TimeSpan.FromMilliseconds(100));
+            _gate.Tell(new PeersChanged([peer, Remote]));
+            _system.Scheduler.ScheduleTellRepeatedly(TimeSpan.Zero, often, _gate, hello, deaf);
+        }
+
         public void FailGate() => _system.ActorSelection($"/user/node/{PeerGate.Name}").Tell(Kill.Instance);
 
         /// <summary>Waits for a link. On a machine that pauses, it may be lost and reopened first.</summary>
@@ -114,6 +123,8 @@ public sealed partial class PeerLinkTests
         }
 
         public async Task Stop() => await _system.Terminate().WaitAsync(Limit);
+
+        private static readonly Action<object> Ignore = static _ => { };
 
         private static void Matching(LogEvent e, string containing, TaskCompletionSource<string> found)
         {

@@ -177,6 +177,15 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         Assert.Equal(5, await again.NextAck());
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task A_peer_that_only_repeats_its_hello_is_reported_lost()
+    {
+        var (a, b) = (Start(Guid.NewGuid(), 0, ClusterId), Start(Guid.NewGuid(), 0, ClusterId));
+        a.HearOnlyHellosOf(b.Remote);
+        await a.Up();
+        Assert.IsType<PeerLost>(await a.Events.Reader.ReadAsync().AsTask().WaitAsync(Limit));
+    }
+
     [Fact]
     [Trait("Guarantee", "G9")]
     public async Task A_node_of_another_cluster_gets_no_link()

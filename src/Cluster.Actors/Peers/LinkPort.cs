@@ -98,7 +98,8 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public static bool IsUrgent(IShardMessage message) =>
         message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest
-            or ReplicaStatusMessage or RollCallMessage or PullAnswerMessage { Bytes: null } or StreamPiece { IsUrgent: true };
+            or ReplicaStatusMessage or RollCallMessage or PullAnswerMessage { Bytes: null } or StreamPiece { IsUrgent: true }
+            or ForwardReply { Outcome: ForwardOutcome.Pending };
 
     private bool TryTake(
         ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)

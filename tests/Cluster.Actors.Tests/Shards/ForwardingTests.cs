@@ -242,6 +242,7 @@ public sealed class ForwardingTests
     {
         _sender.LeaderIs(Leader, 1, now: 0);
         Submit("a");
+        Assert.Single(_wire.Sent).Message.Release();
         _sender.Tick(now: 5_000_000);
         Assert.StartsWith("a=UNKNOWN", Assert.Single(_owner.Completed));
     }

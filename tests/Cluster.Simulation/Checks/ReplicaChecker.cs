@@ -38,6 +38,11 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     private Lsn _merged;
     private Lsn _installing;
     private long _pullNumber;
+
+    /// <summary>The position of the newest pull, and the first of the pulls in a row that have named it.</summary>
+    private (Term, Lsn, Term, int) _pulled;
+
+    private long _repeatedPull;
     private long _restartedPull;
     private (Lsn Last, bool HasParts) _appending;
     private Term _ledTerm;
@@ -141,7 +146,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     {
         _votes.Sends(to, message);
         if (message is Pull pull)
-            (_pullNumber, _restartedPull) = (pull.Number, pull.Continues ? _restartedPull : pull.Number);
+            Pulls(pull);
         else if (message is ForwardReply { Batch: { } batch })
             Replies(batch);
         else if (message is ForwardRequest { Batch.Owner: ClientBatch client })
@@ -257,13 +262,21 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             shard.Checker.Commits(_replica!, Log[_commit.Next]);
     }
 
+    private void Pulls(Pull pull)
+    {
+        (_pullNumber, _restartedPull) = (pull.Number, pull.Continues ? _restartedPull : pull.Number);
+        var position = (pull.Term, pull.After, pull.AfterTerm, pull.PartOffset);
+        if (position != _pulled || pull.Number >> 32 != _repeatedPull >> 32)
+            (_pulled, _repeatedPull) = (position, pull.Number);
+    }
+
     /// <summary>
-    /// R4: records come only in the current term and at the end of the log. They answer the newest pull, or are sent ahead after a pull
-    /// that all later ones have continued.
+    /// R4: records come only in the current term and at the end of the log. They answer the newest pull or one that it repeats, or are sent
+    /// ahead after a pull that all later ones have continued.
     /// </summary>
     private void Appends(in PullAnswer answer)
     {
-        bool isAwaited = answer.IsAhead ? answer.Number > _restartedPull && answer.Number <= _pullNumber : answer.Number == _pullNumber;
+        bool isAwaited = answer.Number <= _pullNumber && (answer.IsAhead ? answer.Number > _restartedPull : answer.Number >= _repeatedPull);
         if (answer.Term != Core.Term || !isAwaited || answer.After != Log.Last.Lsn)
             Fail($"appends records after {answer.After} from an outdated pull reply of term {answer.Term}");
         _appending = (answer.Last, answer.PartOffset > 0);

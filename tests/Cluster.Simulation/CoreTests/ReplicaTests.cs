@@ -25,6 +25,19 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void An_overdue_answer_is_applied_while_the_pull_is_only_repeated_and_the_next_pull_starts_over()
+    {
+        TestReplica replica = Following(5, TestReplica.Timeline((1, 1)), new Lsn(3));
+        Pull first = replica.Last<Pull>();
+        replica.TickAfter(TestReplica.ElectionTimeout * 9 / 10);
+        Pull second = replica.Last<Pull>();
+        replica.Do(core => core.Receive(Leader, Records(first, 4, (5, 4)), replica.Now));
+        Assert.Equal((new Lsn(4), false), (replica.Last<Pull>().After, replica.Last<Pull>().Continues));
+        replica.Do(core => core.Receive(Leader, Records(second, 6, (5, 4)), replica.Now));
+        Assert.Equal(new Lsn(4), replica.Core.Last);
+    }
+
+    [Fact]
     [Trait("Guarantee", "G23")]
     public void An_answer_that_comes_twice_is_applied_once()
     {

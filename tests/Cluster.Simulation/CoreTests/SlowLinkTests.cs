@@ -31,6 +31,14 @@ public sealed class SlowLinkTests
     }
 
     [Fact]
+    public void A_follower_advances_although_the_smallest_reply_takes_longer_than_the_timeout()
+    {
+        Run(15_000, answersRepetitions: false);
+
+        Assert.InRange(_replica.Core.Last.Value * RecordBytes / Seconds, 15_000 / 2, 15_000);
+    }
+
+    [Fact]
     public void Pulls_return_to_full_size_when_the_link_is_fast_again()
     {
         Run(100_000);
@@ -40,7 +48,8 @@ public sealed class SlowLinkTests
         Assert.Equal(Settings.AnswerBytesMax, _requested);
     }
 
-    private void Run(int bytesPerSecond)
+    /// <param name="answersRepetitions">As leaders up to 0.3.0 do, although an earlier reply still waits in the link.</param>
+    private void Run(int bytesPerSecond, bool answersRepetitions = true)
     {
         for (long end = _replica.Now + Seconds * 1_000_000L; _replica.Now < end; _replica.Now += StepMicros)
         {
@@ -48,12 +57,13 @@ public sealed class SlowLinkTests
             _replica.Do(core =>
             {
                 if (_link.TryPeek(out var next) && next.At <= now) core.Receive(Leader, _link.Dequeue().Reply, now);
-                else if (_link.Count == 0) core.Receive(Leader, TestMessages.Notice(1, now), now);
+                else if (_link.Count == 0 || now % 300_000 < StepMicros) core.Receive(Leader, TestMessages.Notice(1, now), now);
                 else core.Tick(now);
             });
             foreach (var pull in _replica.Sent<Pull>().Select(effect => effect.As<Pull>()))
             {
                 _requested = pull.MaxBytes;
+                if (!answersRepetitions && _link.Count > 0) continue;
                 _freeAt = Math.Max(_freeAt, now) + pull.MaxBytes * 1_000_000L / bytesPerSecond;
                 _link.Enqueue((_freeAt, ReplyTo(pull, now)));
             }

@@ -57,6 +57,9 @@ internal sealed class MemberProgress(Member member, bool voter, PullWindow windo
     /// <summary>The end of its log at the newest pull that matched.</summary>
     public Lsn Appended { get; set; }
 
+    /// <summary>The furthest that it has come with the parts of a record that the commit waited for.</summary>
+    public (Lsn After, int Offset) Parts { get; set; }
+
     /// <summary>With the part's offset, where the next reply starts.</summary>
     public Lsn PullAfter { get; set; }
 

@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>
-/// Fits the size of pulls to the link (R4). A reply that comes too late is discarded, so a fixed size would never cross a slow link.
+/// Fits the size of pulls to the link (R4), so that replies arrive before their pulls are repeated and the window can open.
 /// Only progress depends on the size.
 /// </summary>
 internal sealed class PullSize(ReplicaSettings settings)

@@ -32,6 +32,8 @@ public sealed partial class ReplicaCore
         member.PullNumber = pull.Number;
         member.PullMaxBytes = Math.Clamp(pull.MaxBytes, 1, _settings.PartBytesMax);
         member.HasPull = false;
+        if (member.IsVoter && pull.After == _commit && pull.PartOffset > 0 && (pull.After, pull.PartOffset).CompareTo(member.Parts) > 0)
+            (member.Parts, ProgressAt) = ((pull.After, pull.PartOffset), now);
         if (!member.Window.Take(pull, (member.PullAfter, member.PullPartOffset), now))
         {
             member.Appended = Lsn.Min(pull.After, member.PullAfter);

@@ -9,6 +9,9 @@ public sealed partial class ReplicaCore
     private Lsn _flushTarget;
     private long _flushBehindSince;
 
+    /// <summary>When this leader last committed, or a voter last received a further part of the first uncommitted record; µs.</summary>
+    internal long ProgressAt { get; private set; }
+
     public void Receive(Guid from, in Ack ack, long now)
     {
         if (_stopped || from == _self)
@@ -69,7 +72,7 @@ public sealed partial class ReplicaCore
             Invariant.Check(
                 durable <= _last && (isOwnTerm || _settings.Planted == PlantedBug.CountOlderTerm),
                 "I4: only records of the leader's term are counted");
-            _commit = durable;
+            (_commit, ProgressAt) = (durable, now);
             ProgressVersion++;
             _effects.Add(EffectKind.CommitAdvanced).Lsn = _commit;
             ReportCommittedConfiguration();

@@ -101,7 +101,8 @@ public sealed partial class ReplicaCore
             return;
         }
 
-        _continues = true;
+        // After an overdue reply, the leader's window holds those to the repetitions, which will be dropped.
+        _continues = answer.IsAhead || answer.Number == _pullNumber;
 
         // Committing the existing records first makes room for the new ones.
         AdvanceReplicaCommit(answer.Commit);

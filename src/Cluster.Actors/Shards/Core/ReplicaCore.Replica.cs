@@ -16,6 +16,12 @@ public sealed partial class ReplicaCore
     /// <summary>Every pull from this number on has continued the one before it.</summary>
     private long _continuesFrom;
 
+    /// <summary>The last pull has timed out, so the next one repeats it.</summary>
+    private bool _repeats;
+
+    /// <summary>Every pull after this number has repeated the one before it.</summary>
+    private long _repeatsFrom;
+
     /// <summary>No pull before this: the last one could not be used.</summary>
     private long _pullNotBefore = long.MinValue;
 
@@ -58,7 +64,15 @@ public sealed partial class ReplicaCore
 
     /// <summary>I5: the reply is awaited, and starts where the log ends.</summary>
     private bool AnswersPull(in PullAnswer answer) =>
-        IsAwaited(answer) && (answer.IsAhead ? StartsAtEnd(answer) : answer.After == _last);
+        (IsAwaited(answer) && (answer.IsAhead ? StartsAtEnd(answer) : answer.After == _last)) || (IsOverdue(answer) && StartsAtEnd(answer));
+
+    /// <summary>
+    /// It has the records for a pull that the newest one only repeats. On a link that many shards share, every reply may take longer than
+    /// the timeout. The log has not changed since that pull, so the leader's match still holds.
+    /// </summary>
+    private bool IsOverdue(in PullAnswer answer) =>
+        _pullOutstanding && !answer.IsAhead && answer.Number >= _repeatsFrom && answer.Number < _pullNumber
+        && answer.Outcome == PullOutcome.Records && (answer.Last > answer.After || answer.PartTotal > 0);
 
     private bool StartsAtEnd(in PullAnswer answer) =>
         answer.PartOffset == _partHeld
@@ -125,7 +139,7 @@ public sealed partial class ReplicaCore
     /// </summary>
     private void ForgetLeaderContact()
     {
-        _pullOutstanding = _continues = false;
+        _pullOutstanding = _continues = _repeats = false;
         _pullNotBefore = long.MinValue;
         _echo = 0;
         _needsResync = false;
@@ -151,7 +165,7 @@ public sealed partial class ReplicaCore
         switch (answer.Outcome)
         {
             case PullOutcome.Records:
-                if (answer.Last < answer.Head)
+                if (answer.Last < answer.Head && (answer.IsAhead || answer.Number == _pullNumber))
                     _pullSize.Filled(now);
                 TakeRecords(answer, now);
                 break;
@@ -175,7 +189,7 @@ public sealed partial class ReplicaCore
     /// <summary>The reply to that pull has arrived and is still being assembled, so the pull must not time out.</summary>
     public void AnswerArrives(long number, long now)
     {
-        if (_pullOutstanding && number <= _pullNumber && number >= Math.Min(_continuesFrom, _pullNumber))
+        if (_pullOutstanding && number <= _pullNumber && number >= Math.Min(_continuesFrom, _repeatsFrom))
             _pullExpiresAt = now + _settings.PullTimeoutMicros;
     }
 
@@ -202,7 +216,9 @@ public sealed partial class ReplicaCore
         _pullNumber++;
         _pullExpiresAt = now + _settings.PullTimeoutMicros;
         bool continues = _continues && _settings.AllowsLevel7();
-        _continues = false;
+        if (!_repeats)
+            _repeatsFrom = _pullNumber;
+        _continues = _repeats = false;
         if (!continues)
             _continuesFrom = _pullNumber + 1;
         Lsn durable = AckableThrough;
@@ -270,7 +286,7 @@ public sealed partial class ReplicaCore
     {
         if (_pullOutstanding && now >= _pullExpiresAt)
         {
-            _pullOutstanding = false; // The pull or its reply is lost. A late reply will not match the next number.
+            (_pullOutstanding, _repeats) = (false, true); // The pull or its reply is lost, or still on its way.
             _pullSize.TimedOut();
         }
 

@@ -6,21 +6,29 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Evaluated batches that wait for their reply dependencies. Each leaves exactly once: on release, timeout or loss of leadership. The
 /// release queue holds numbers, so a late commit cannot release a batch that timed out and was reused.
+/// The timeout follows progress: it starts again whenever the commit that the oldest batch waits for comes closer. That ends, because only
+/// so many bytes are before that record. A batch that is committed and waits for its policy gains nothing from later commits.
 /// </summary>
 internal sealed class WaitingBatches(int shard, ShardSettings settings)
 {
     private readonly ReleaseQueue<long> _release = new();
-    private readonly RingDeque<CommandBatch?> _waiting = new();
+    private readonly RingDeque<(CommandBatch? Batch, Lsn Commit)> _waiting = new();
     private readonly Queue<(Lsn Through, Action End)> _tracedSyncs = new();
     private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
     private long _first;
+    private long _progressAt;
+
+    /// <summary>The progress that the forwarding nodes were last told of, and when.</summary>
+    private (long ProgressAt, long At) _told;
+
+    /// <summary>Whether every node can read <see cref="ForwardOutcome.Pending"/>.</summary>
+    public Func<bool> AllowsPending { get; init; } = static () => true;
 
     /// <summary>Upper bound: those that left out of order are counted until older ones have left.</summary>
     public int Count => _waiting.Count;
 
     /// <summary>When the oldest times out, in monotonic µs.</summary>
-    public long NextTimeoutAt =>
-        _waiting.Count > 0 && _waiting[0] is { } oldest ? oldest.Progress.SubmittedAt + _timeoutMicros : long.MaxValue;
+    public long NextTimeoutAt => _waiting.Count > 0 && _waiting[0].Batch is { } oldest ? TimeoutAt(oldest) : long.MaxValue;
 
     public bool WantsTicket => _release.WantsTicket;
 
@@ -41,7 +49,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
     public void Add(CommandBatch batch, in ReplyDependency dependency)
     {
         long number = _first + _waiting.Count;
-        _waiting.PushBack(batch);
+        _waiting.PushBack((batch, dependency.Commit));
         _release.Add(number, dependency);
     }
 
@@ -61,12 +69,20 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         while (_release.TryTakeReleased(out long number)) Take(number)?.Complete();
     }
 
-    public void Expire(long now, Term term)
+    public void Expire(ReplicaCore core, long now, Term term)
     {
         while (_waiting.Count > 0)
         {
-            var oldest = _waiting[0];
-            if (oldest is not null && now - oldest.Progress.SubmittedAt < _timeoutMicros) return;
+            var (oldest, commit) = _waiting[0];
+            if (commit > core.Commit) _progressAt = core.ProgressAt;
+            if (oldest is not null && now < TimeoutAt(oldest))
+            {
+                long since = Math.Max(oldest.Progress.SubmittedAt, _told.At);
+                if (_progressAt > Math.Max(oldest.Progress.SubmittedAt, _told.ProgressAt) && now - since >= _timeoutMicros / 4)
+                    TellForwarders(now);
+                return;
+            }
+
             _waiting.PopFront();
             _first++;
             if (oldest is not null) Fail(oldest, shard, term, ShardErrors.NotConfirmed);
@@ -82,7 +98,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 
         while (_waiting.Count > 0)
         {
-            if (_waiting.PopFront() is { } batch) to.Add(batch);
+            if (_waiting.PopFront().Batch is { } batch) to.Add(batch);
         }
 
         _first = 0;
@@ -119,13 +135,25 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         return false;
     }
 
+    private long TimeoutAt(CommandBatch batch) => Math.Max(batch.Progress.SubmittedAt, _progressAt) + _timeoutMicros;
+
+    /// <summary>They have timeouts of their own. Each hears of its oldest batch that waits here.</summary>
+    private void TellForwarders(long now)
+    {
+        _told = (_progressAt, now);
+        if (!AllowsPending()) return;
+        var told = new HashSet<ForwardOrigin>();
+        for (int i = 0; i < _waiting.Count; i++)
+            if (_waiting[i].Batch is { Owner: ForwardOrigin origin } batch && told.Add(origin)) origin.ReportPending(batch);
+    }
+
     private CommandBatch? Take(long number)
     {
         long index = number - _first;
         if (index < 0) return null;
-        var batch = _waiting[(int)index];
-        _waiting[(int)index] = null;
-        while (_waiting.Count > 0 && _waiting[0] is null)
+        var batch = _waiting[(int)index].Batch;
+        _waiting[(int)index] = default;
+        while (_waiting.Count > 0 && _waiting[0].Batch is null)
         {
             _waiting.PopFront();
             _first++;

@@ -155,7 +155,7 @@ internal sealed class BatchExecutor(
 
     public void Tick(long now)
     {
-        waiting.Expire(now, _leadership.Term);
+        waiting.Expire(context.Core, now, _leadership.Term);
         if (HasHeld)
         {
             // The rest of the timeout is for its reply, and for the commands that have waited behind it.

@@ -1,8 +1,8 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>
-/// Limits the forwarded bytes that wait in the link. There a write can no longer be rejected definitely, so it must not spend its timeout
-/// there. Owned by the shard's actor, except for <see cref="Left"/>.
+/// Limits the forwarded bytes that wait in the link. There a write can no longer be rejected definitely, and it delays the node's other
+/// commands. Owned by the shard's actor, except for <see cref="Left"/>.
 /// </summary>
 internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
 {
@@ -12,7 +12,11 @@ internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
     private readonly MonotonicClock _clock = new(time);
     private long _entered;
     private long _left;
+    private long _requestsLeft;
     private long _fullAt = long.MinValue;
+
+    /// <summary>How many requests the link has sent or dropped. They leave in the order of their numbers.</summary>
+    public long RequestsLeft => Volatile.Read(ref _requestsLeft);
 
     /// <summary>The timeout of a batch that had to wait for room starts again, as that of a value that was sent ahead.</summary>
     public bool TryEnter(CommandBatch batch, int bytes)
@@ -32,5 +36,9 @@ internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
     }
 
     /// <summary>The link has sent or dropped a request. Any thread.</summary>
-    public void Left(int bytes) => Interlocked.Add(ref _left, bytes);
+    public void Left(int bytes)
+    {
+        Interlocked.Add(ref _left, bytes);
+        Interlocked.Increment(ref _requestsLeft);
+    }
 }

@@ -56,6 +56,11 @@ public enum ForwardOutcome : byte
     /// with a stream gets it when the transfer starts.
     /// </summary>
     Moving = 4,
+
+    /// <summary>
+    /// The batch of that number waits for a commit that comes closer. Its timeout and those of later ones start again. Feature level 8.
+    /// </summary>
+    Pending = 5,
 }
 
 /// <summary>The reply to one <see cref="ForwardRequest"/>, or the rejection of it and all later ones.</summary>

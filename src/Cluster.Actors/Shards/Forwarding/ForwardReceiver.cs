@@ -116,6 +116,9 @@ internal sealed class ForwardOrigin(Guid from, int shard, long stream, long term
         batch.Release();
     }
 
+    public void ReportPending(CommandBatch batch) =>
+        peers.Send(from, shard, new ForwardReply(stream, batch.OwnerTag, ForwardOutcome.Pending, term, self, batch: null, default));
+
     public void Completed(CommandBatch batch)
     {
         batch.Trace?.End(batch);

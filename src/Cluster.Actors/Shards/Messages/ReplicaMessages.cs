@@ -9,7 +9,14 @@ public sealed class PullAnswerMessage(in PullAnswer answer, RecordBytes? bytes) 
 
     public RecordBytes? Bytes { get; } = bytes;
 
-    public void Release() => Bytes?.Release();
+    /// <summary>Sending side: it no longer waits in the link. Any thread.</summary>
+    internal bool HasLeft { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    public void Release()
+    {
+        Bytes?.Release();
+        HasLeft = true;
+    }
 }
 
 /// <summary>

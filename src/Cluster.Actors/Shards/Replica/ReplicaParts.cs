@@ -37,7 +37,7 @@ internal sealed class ReplicaParts
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
-        Waiting = new WaitingBatches(shard, services.Settings);
+        Waiting = new WaitingBatches(shard, services.Settings) { AllowsPending = services.AllowsLevel8 };
         Bookmarks = new Bookmarks(shard, store);
         Readers = new RecordReaders(context);
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);

@@ -12,12 +12,17 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
     private readonly ShardStore _store = context.Store;
     private readonly SentParts _parts = new();
 
+    /// <summary>The newest reply with records for each member.</summary>
+    private readonly Dictionary<Guid, PullAnswerMessage> _newest = [];
+
     public long DueAt => learners.DueAt;
 
     public void Answer(in Effect effect, long now)
     {
-        if (!_core.Configuration.IsVoter(effect.To) && learners.TryHold(in effect, now)) return;
+        // The pull is a repetition. The same records once more would only lengthen the queue that has made it time out.
         var answer = effect.PullAnswer;
+        if (!answer.IsAhead && _newest.TryGetValue(effect.To, out var newest) && !newest.HasLeft) return;
+        if (!_core.Configuration.IsVoter(effect.To) && learners.TryHold(in effect, now)) return;
         if (answer.PartOffset > 0 && _parts.Find(answer.After) is { } held)
         {
             SendPart(effect.To, answer, held, effect.MaxBytes, now);
@@ -57,11 +62,15 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         while (learners.TryTakeDue(now, out var answer)) Answer(in answer, now);
     }
 
-    public void DropParts() => _parts.Clear();
+    public void DropParts()
+    {
+        _parts.Clear();
+        _newest.Clear();
+    }
 
     public void EndLeadership()
     {
-        _parts.Clear();
+        DropParts();
         learners.Clear();
         largeRecords.Clear();
     }
@@ -98,7 +107,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         if (!_core.TryCompleteAnswer(ref answer, slice.Last)) return false;
         (answer.DigestLsn, answer.Digest) = (slice.Last, slice.Digest);
         registry.Sent(to, slice.Last);
-        context.Send(to, new PullAnswerMessage(answer, bytes));
+        context.Send(to, _newest[to] = new PullAnswerMessage(answer, bytes));
         return true;
     }
 
@@ -117,7 +126,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         if (offset + length < total) _parts.Hold(to, record, now);
         else _parts.Drop(to);
         NoteSent(to, answer, length, now);
-        context.Send(to, new PullAnswerMessage(answer, new PartBytes(record, offset, length)));
+        context.Send(to, _newest[to] = new PullAnswerMessage(answer, new PartBytes(record, offset, length)));
     }
 
     private void NoteSent(Guid to, in PullAnswer answer, int bytes, long now)

@@ -36,6 +36,26 @@ public class VerbTests(SharedNode shared)
     }
 
     [Fact]
+    public async Task A_scan_for_partitions_names_only_those_that_its_user_may_read()
+    {
+        await using Application app = shared.Start(), other = shared.Start(), written = shared.Start();
+        await Task.WhenAll(app.PersistAsync("a", "x"), other.PersistAsync("a", "x"), written.PersistAsync("a", "x"));
+        Assert.Equal("+OK", await shared.Node.CallAsync(
+            $"ACL SETUSER scanner on >secret ~journal:{app.Name}:* %W~journal:{written.Name}:* +@all"));
+        string key = Store.Of(app.System).PartitionOf("a").Key, names = "", cursor = "0";
+        do
+        {
+            string replies = await shared.Node.RepliesAsync("AUTH scanner secret", $"JOURNAL.PARTITIONS {cursor} {key}");
+            (names, cursor) = (names + replies, replies.Split("\r\n").Single(line => line.StartsWith(':'))[1..]);
+        }
+        while (cursor != "0");
+
+        Assert.Contains(key, names);
+        Assert.DoesNotContain(other.Name, names);
+        Assert.DoesNotContain(written.Name, names);
+    }
+
+    [Fact]
     public async Task An_applications_user_sees_only_its_journal_and_drops_none()
     {
         await using Application app = shared.Start(), other = shared.Start();

@@ -28,7 +28,7 @@ internal static class JournalCommands
             Changing(EventChanges.Forget, claimAt: 4)),
         Of("journal.peek", 3, Reads, OneKey, "key series", "Returns the highest number, also during a migration.", SeriesReads.Peek),
         Of("journal.partitions", -3, Reads | CommandTraits.Dangerous, new(2, -1), "cursor key [key ...]",
-            "Scans a shard for the partitions of all journals.", JournalScans.Partitions),
+            "Scans a shard for the partitions that the user may read.", JournalScans.Partitions),
         Of("journal.snapshots", -3, Reads, new(2, -1), "cursor key [key ...]", "Scans for persistence ids with snapshots.",
             JournalScans.Snapshots),
         Of("journal.erase", -3, Administers | CommandTraits.Removes, new(2, -1), "cursor key [key ...]",
@@ -63,6 +63,9 @@ internal static class JournalCommands
     private static readonly HashSet<string> NamesOfLevel8 = [.. OfLevel8.Select(command => command.Name)];
 
     public static bool NeedsLevel8(DataCommand command) => command.Group == CommandGroup.Journal && NamesOfLevel8.Contains(command.Name);
+
+    /// <summary>Its reply has keys that no argument names, so the shard needs the caller's permissions.</summary>
+    public static bool FindsKeys(DataCommand command) => command is { Group: CommandGroup.Journal, Name: "journal.partitions" };
 
     /// <summary>A move places a partition's keys by its name in database 0, so no other database may have one.</summary>
     private static DataCommand Of(

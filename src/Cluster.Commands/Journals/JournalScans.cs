@@ -11,6 +11,9 @@ internal static class JournalScans
     /// <summary>A partition has a smaller key than that, such as its time. So the search for partitions reads no leaves.</summary>
     private const int SmallBytes = 512;
 
+    [ThreadStatic]
+    private static ArgumentList? _words;
+
     private enum Purpose
     {
         Partitions,
@@ -18,7 +21,7 @@ internal static class JournalScans
         Erase,
     }
 
-    /// <summary>Those of all journals. The keys only choose the shard.</summary>
+    /// <summary>Those that the caller could give as a key itself. The keys only choose the shard.</summary>
     public static void Partitions(ref CommandCall call) => Step(ref call, Purpose.Partitions);
 
     public static void Snapshots(ref CommandCall call) => Step(ref call, Purpose.Snapshots);
@@ -43,6 +46,7 @@ internal static class JournalScans
             var key = JournalFields.ReadSized(found.Span, ref at);
             byte kind = JournalKeys.Split(key, out var partition, out var name);
             if (kind == 0 || !(purpose == Purpose.Partitions ? TryAdd(named, partition) : IsAsked(ref call, partition))) continue;
+            if (purpose == Purpose.Partitions && !MayName(ref call, partition)) continue;
             if (purpose == Purpose.Erase && kind != JournalKeys.State) call.Keys.Staged.Delete(key);
             if (purpose == Purpose.Erase || (purpose == Purpose.Snapshots && kind != JournalKeys.Snapshots)) continue;
             call.Reply.Bulk(purpose == Purpose.Partitions ? partition : name);
@@ -51,6 +55,15 @@ internal static class JournalScans
 
         call.Reply.Integer((long)next);
         call.EndArray(mark, count + 1);
+    }
+
+    private static bool MayName(ref CommandCall call, scoped ReadOnlySpan<byte> partition)
+    {
+        var words = _words ??= new ArgumentList();
+        words.Clear();
+        for (int i = 0; i < FirstKey; i++) words.Add(call[i]);
+        words.Add(partition);
+        return call.Keys.Commands.Allows(DataCommands.Find(call[0])!, words.Arguments);
     }
 
     private static bool TryAdd(ByteBuffer names, ReadOnlySpan<byte> name)

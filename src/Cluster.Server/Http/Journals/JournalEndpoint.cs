@@ -44,7 +44,7 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
 
     private static byte[] EventsOf(byte[] id) => [JournalKeys.Events, .. id];
 
-    /// <summary>The node scans, because the caller may have the keys of only some journals.</summary>
+    /// <summary>The node scans, because an application's user may not. The reply has only the journals that the caller may read.</summary>
     private async Task<JournalsDocument> ListAsync()
     {
         List<JournalsDocument.JournalRow> rows = [];

@@ -55,7 +55,8 @@ internal sealed partial class CommandRouter
         var batch = _round.Batch(index);
         int before = batch.ArgumentBytes;
         var user = _collecting ? _collectedUser : session.User;
-        var caller = command.Group is CommandGroup.Scripting or CommandGroup.Import ? user.Restrictions : null;
+        bool isJudged = command.Group is CommandGroup.Scripting or CommandGroup.Import || JournalCommands.FindsKeys(command);
+        var caller = isJudged ? user.Restrictions : null;
         // A blocked command may outlast the start of a move.
         if (mayBeParted) NameClient(batch, withText: Map.IsMoving || command.HasAny(CommandTraits.Blocking), caller is not null);
         _round.AddSingle(index, batch.AddCall(arguments, writes, _round.Protocol, flags, caller));

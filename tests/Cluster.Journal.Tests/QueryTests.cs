@@ -94,6 +94,40 @@ public class QueryTests(SharedNode shared)
     }
 
     [Fact]
+    public async Task An_offset_from_a_lost_history_whose_clock_was_ahead_is_refused_also_once_the_journal_has_passed_it()
+    {
+        // Both have the same events up to the moment of a restore.
+        await using Application lost = shared.Start(), restored = shared.Start();
+        await Task.WhenAll(lost.PersistAsync("a", "x"), restored.PersistAsync("a", "x"));
+        await LeapAsync(lost, days: 1);
+        await lost.PersistAsync("a", "lost");
+        var offset = (await lost.ListAsync(lost.Queries.CurrentAllEvents()))[^1].Offset;
+
+        foreach (int days in (int[])[0, 2])
+        {
+            await LeapAsync(restored, days);
+            await restored.PersistAsync("a", "new");
+            var failure = await Record.ExceptionAsync(() => restored.ListAsync(restored.Queries.CurrentAllEvents(offset)));
+            Assert.Contains("rebuild the projection", failure?.Message);
+        }
+    }
+
+    [Fact]
+    public async Task An_offset_stays_valid_if_its_event_is_deleted_or_a_restore_is_followed_by_right_clocks()
+    {
+        await using Application app = shared.Start(), restored = shared.Start();
+        await app.PersistAsync("a", "x");
+        var lost = Assert.Single(await app.ListAsync(app.Queries.CurrentAllEvents())).Offset;
+        Assert.Empty(await restored.ListAsync(restored.Queries.CurrentAllEvents(lost)));
+
+        await LeapAsync(app, days: 1);
+        await app.PersistAsync("a", "ahead");
+        var ahead = Assert.Single(await app.ListAsync(app.Queries.CurrentAllEvents(lost))).Offset;
+        await Store.Of(app.System).PartitionOf("a").DeleteAsync("a", 2);
+        Assert.Empty(await app.ListAsync(app.Queries.CurrentAllEvents(ahead)));
+    }
+
+    [Fact]
     public async Task Live_queries_are_woken_by_the_write()
     {
         await using var app = shared.Start("akka.persistence.replicated.timeout = 1h");
@@ -181,6 +215,13 @@ public class QueryTests(SharedNode shared)
 
         Assert.Equal("b#0", (await byId()).Event);
         Assert.InRange(relay.Connections, 3, 3 + 32 + 16);
+    }
+
+    /// <summary>Leaves the partition of the id "a" as a leader does whose clock is that far ahead.</summary>
+    private async Task LeapAsync(Application app, int days)
+    {
+        long time = 1000 * DateTimeOffset.UtcNow.AddDays(days).ToUnixTimeMilliseconds();
+        Assert.Equal("*1", await shared.Node.CallAsync($"JOURNAL.CLOSE a {time} {Store.Of(app.System).PartitionOf("a").Key}"));
     }
 
     private static (long Offset, string Id, long Number) Describe(EventEnvelope envelope) =>

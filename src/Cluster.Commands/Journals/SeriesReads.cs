@@ -37,8 +37,15 @@ internal static class SeriesReads
         call.Reply.Bulk(page.Span);
     }
 
+    /// <summary>For the name 'c' it replies with a time that all later events of the partition will pass (C42).</summary>
     public static void Peek(ref CommandCall call)
     {
+        if (call[2] is [JournalKeys.Clock])
+        {
+            call.Reply.Integer(Math.Max(new StoredNumber(call.Keys, JournalKeys.Clock).Read(call[1]), call.Keys.Staged.TimeOfDay));
+            return;
+        }
+
         var series = new Series(call.Keys);
         Open(ref series, call[1], call[2]);
         call.Reply.Integer(series.Last);

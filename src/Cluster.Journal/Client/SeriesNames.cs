@@ -3,7 +3,7 @@ namespace Akka.Persistence.Replicated;
 /// <summary>How commands name the series of a partition.</summary>
 internal static class SeriesNames
 {
-    public const string All = "a", Ids = "i";
+    public const string All = "a", Ids = "i", Clock = "c";
 
     private const int BytesMax = 2048;
 

@@ -27,6 +27,9 @@ internal sealed class Store
     /// <summary>The connections that live queries may hold for themselves.</summary>
     public SemaphoreSlim WatchConnections { get; } = new(32);
 
+    /// <summary>Offsets that were ahead of this journal. They stay wrong when its times have passed them.</summary>
+    public ConcurrentDictionary<long, bool> LostOffsets { get; } = new();
+
     /// <summary>The highest time of an acknowledged append. Later ones get a higher time, whatever their leaders' clocks say.</summary>
     public long Time => Volatile.Read(ref _time);
 

@@ -11,7 +11,7 @@ internal sealed class Feed(Store store, string series)
     /// <summary>C87: a migrated event has this time, in the year 2001, plus its place in the order of its table.</summary>
     public const long MigratedTime = 1_000_000_000_000_000, OrderingMax = MigratedTime / 2;
 
-    private const int PartitionBits = 8, PageEntries = 256;
+    private const int PartitionBits = 8, PageEntries = 256, LostOffsetsMax = 4096;
     private const long Year = 365 * TimeSpan.MicrosecondsPerDay;
 
     /// <summary>The highest offset that the migrated event with that ordering can have.</summary>
@@ -24,7 +24,12 @@ internal sealed class Feed(Store store, string series)
     {
         using var shards = new PartitionGroups(store, series, stop);
         long[] lasts = await shards.AskAsync(Request.Of("JOURNAL.LAST", series)).ConfigureAwait(false);
-        if (after is not (0 or long.MaxValue)) await CheckAsync(after, lasts.Max()).ConfigureAwait(false);
+        if (after is not (0 or long.MaxValue))
+        {
+            await CheckAsync(after, lasts.Max()).ConfigureAwait(false);
+            await CheckNotLostAsync(after, lasts.Max()).ConfigureAwait(false);
+        }
+
         do
         {
             long horizon = lasts.Max(), done = TimeReadIn(store.Partitions[^1], after);
@@ -58,6 +63,33 @@ internal sealed class Feed(Store store, string series)
 
         throw new ArgumentException($"The offset {offset} is not of this journal. After `cluster journal migrate`, convert it with "
             + $"{nameof(ReplicatedReadJournal)}.{nameof(ReplicatedReadJournal.FromSqlOffset)}. Otherwise start at NoOffset.");
+    }
+
+    /// <summary>
+    /// C42: no offset is ahead of its partition's time, unless a restore has set that back. New events would get lower offsets than such
+    /// a one, and the query would skip them.
+    /// </summary>
+    private async Task CheckNotLostAsync(long offset, long newest)
+    {
+        long time = offset >> PartitionBits;
+        if (!store.LostOffsets.ContainsKey(offset) && (time <= newest || time <= await PresentAsync().ConfigureAwait(false))) return;
+        if (store.LostOffsets.Count < LostOffsetsMax) store.LostOffsets[offset] = true;
+        throw new ArgumentException($"The offset {offset} is ahead of this journal, so the query would skip new events. "
+            + "After a restore or a drop, rebuild the projection from NoOffset.");
+    }
+
+    /// <summary>The highest time of all partitions and their leaders' clocks. It is unknown below feature level 8.</summary>
+    private async Task<long> PresentAsync()
+    {
+        try
+        {
+            var times = store.Partitions.Select(one => one.CallAsync(Request.Of("JOURNAL.PEEK", one.Key, SeriesNames.Clock)));
+            return (await Task.WhenAll(times).ConfigureAwait(false)).Max(reply => reply.Number);
+        }
+        catch (RefusedException refusal) when (refusal.IsUnsupported || refusal.Code == "NOPERM")
+        {
+            return long.MaxValue;
+        }
     }
 
     private static long TimeReadIn(Partition partition, long offset) => Math.Max(0, offset - partition.Number) >> PartitionBits;

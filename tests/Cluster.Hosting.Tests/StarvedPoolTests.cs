@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Node.Tests;
+using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -20,8 +21,6 @@ public class StarvedPoolTests
     {
         using var folder = new TemporaryFolder();
         var settings = hasTls ? TlsSettings(folder) : [];
-        // Akka needs the pool for a new connection, so a pause of a busy machine must not end one.
-        settings["akka.remote.transport-failure-detector.acceptable-heartbeat-pause"] = "120s";
         using var leader = StartProcess(folder, settings);
         try
         {
@@ -48,6 +47,9 @@ public class StarvedPoolTests
                     Assert.Equal("*3", Call(node, hasTls, "SUBSCRIBE", "news"));
                     Assert.Equal("# Server", Call(node, hasTls, "INFO"));
                 }
+
+                const string library = "#!lua name=own\nredis.register_function('one', function() return 1 end)";
+                Assert.Equal("own", Call(nodes[0], hasTls, "FUNCTION", "LOAD", "REPLACE", library));
             });
         }
         finally
@@ -55,6 +57,66 @@ public class StarvedPoolTests
             leader.Kill();
             await leader.WaitForExitAsync();
         }
+    }
+
+    [Theory]
+    [InlineData(false, "127.0.0.1")]
+    [InlineData(true, "localhost")]
+    public async Task An_embedded_node_commits_with_a_peer_that_has_restarted_while_the_thread_pool_runs_nothing(bool hasTls, string host)
+    {
+        using var folder = new TemporaryFolder();
+        var settings = hasTls ? TlsSettings(folder) : [];
+        settings["akka.remote.dot-netty.tcp.hostname"] = host;
+        Dictionary<string, string> outside = new(settings) { ["akka.remote.dot-netty.tcp.port"] = $"{Ports.Take()}" };
+        var peer = StartProcess(folder, outside);
+        try
+        {
+            string ready = (await peer.StandardOutput.ReadLineAsync().WaitAsync(Client.Patience))!;
+            await using var nodes = await ClusterNodes.StartAsync(2, options =>
+            {
+                options.SeedNodes.Add($"akka.{(hasTls ? "ssl." : "")}tcp://cluster@{ready.Split("remoting=")[1]}");
+                foreach (var (key, value) in settings) options.Settings[key] = value;
+            });
+            // From here on, no majority lacks the peer.
+            await nodes[1].DisposeAsync();
+            WhileStarved(() =>
+            {
+                Assert.Equal("+OK", Call(nodes[0], hasTls, "SET", "before", "1"));
+                peer.Kill();
+                peer.WaitForExit();
+                peer.Dispose();
+                peer = StartProcess(folder, outside);
+                Assert.Equal("+OK", Call(nodes[0], hasTls, "SET", "after", "2"));
+                Assert.Equal(":2", Call(nodes[0], hasTls, "EXISTS", "before", "after"));
+            });
+        }
+        finally
+        {
+            peer.Kill();
+            await peer.WaitForExitAsync();
+            peer.Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task A_read_that_has_waited_for_memory_is_answered_while_the_thread_pool_runs_nothing()
+    {
+        await using var node = await ClusterNode.StartAsync();
+        string large = new('x', 256 << 10);
+        Assert.Equal("+OK", Call(node, hasTls: false, "SET", "large", large));
+        WhileStarved(() =>
+        {
+            long held = MemoryBudget.OfProcess.ClientBytesMax / 4 * 3;
+            MemoryBudget.OfProcess.ChargeClients(held);
+            var shortage = new Thread(() =>
+            {
+                Thread.Sleep(500);
+                MemoryBudget.OfProcess.ChargeClients(-held);
+            });
+            shortage.Start();
+            Assert.Equal(large, Call(node, hasTls: false, "GET", "large"));
+            shortage.Join();
+        });
     }
 
     private static void WhileStarved(Action test)

@@ -17,11 +17,15 @@ public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : 
     private int _state;
 
     /// <summary>Waits for a task that another thread completes, without the runtime's pool. The caller looks at its outcome.</summary>
-    public static ValueTask AfterAsync(Task task)
+    public static ValueTask AfterAsync(Task task) => AfterAsync(task, CancellationToken.None);
+
+    /// <summary>The token ends the wait although the task goes on.</summary>
+    internal static async ValueTask AfterAsync(Task task, CancellationToken sooner)
     {
         var done = new AsyncSignal();
-        task.ContinueWith(_ => done.Set(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        return done.WaitAsync();
+        using var wake = sooner.UnsafeRegister(static signal => ((AsyncSignal)signal!).Set(), done);
+        _ = task.ContinueWith(_ => done.Set(), CancellationToken.None, TaskContinuationOptions.None, InlineScheduler.Instance);
+        await done.WaitAsync().ConfigureAwait(false);
     }
 
     public void Set()
@@ -67,5 +71,17 @@ public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : 
         if (loop is null) NodePools.Clients.Post(this);
         else if (isUrgent) loop.PostUrgent(this);
         else loop.Post(this);
+    }
+
+    /// <summary>Also for a task that runs its continuations asynchronously. The default scheduler would queue those.</summary>
+    private sealed class InlineScheduler : TaskScheduler
+    {
+        public static readonly InlineScheduler Instance = new();
+
+        protected override void QueueTask(Task task) => TryExecuteTask(task);
+
+        protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+
+        protected override IEnumerable<Task>? GetScheduledTasks() => null;
     }
 }

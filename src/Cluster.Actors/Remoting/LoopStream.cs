@@ -125,9 +125,11 @@ internal sealed class LoopStream : Stream, IPolledSocket
     public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    public override int Read(byte[] buffer, int offset, int count) => ReadAsync(buffer, offset, count).GetAwaiter().GetResult();
+    public override int Read(byte[] buffer, int offset, int count) =>
+        Begin(() => ReadAsync(buffer, offset, count)).GetAwaiter().GetResult();
 
-    public override void Write(byte[] buffer, int offset, int count) => WriteAsync(buffer, offset, count).GetAwaiter().GetResult();
+    public override void Write(byte[] buffer, int offset, int count) =>
+        Begin(() => WriteAsync(buffer, offset, count)).GetAwaiter().GetResult();
 
     public override void Flush()
     {
@@ -184,6 +186,15 @@ internal sealed class LoopStream : Stream, IPolledSocket
             if (mayHoldMore) _readable.Set();
             else _loop.Arm(_key, Epoll.Readable);
         }
+    }
+
+    /// <summary>In a scope, so that the task does not need the runtime's pool to end.</summary>
+    private static T Begin<T>(Func<T> operation)
+        where T : Task
+    {
+        T? task = null;
+        AwaitScope.Run(_ => task = operation(), null);
+        return task!;
     }
 
     private static IOException Failure(SocketError error)

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
+using Cluster.Actors.Dispatch;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Remoting;
@@ -68,7 +69,9 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
         using var abort = cancellation.Register(socket.Dispose);
         try
         {
-            await Handshakes.RunAsync(handshake, cancellation).ConfigureAwait(false);
+            var shaking = Handshakes.RunAsync(handshake, cancellation);
+            await AsyncSignal.AfterAsync(shaking).ConfigureAwait(false);
+            await shaking.ConfigureAwait(false);
         }
         catch (Exception e) when (cancellation.IsCancellationRequested)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Remote.Transport;
+using Cluster.Actors.Dispatch;
 using Google.Protobuf;
 
 namespace Cluster.Actors.Remoting;
@@ -39,13 +40,16 @@ internal sealed class SocketAssociation : AssociationHandle
         using var stream = _stream;
         using var stop = stopping.Register(Close);
         _ = ReadAsync(budget, dispatcher);
-        await Task.WhenAny(ReadHandlerSource.Task, Task.Delay(patience, stopping)).ConfigureAwait(false);
+        using (var taken = new Deadline(patience, stopping))
+            await AsyncSignal.AfterAsync(ReadHandlerSource.Task, taken.Token).ConfigureAwait(false);
         if (!ReadHandlerSource.Task.IsCompleted) Close();
+        await AsyncSignal.AfterAsync(_ended.Task).ConfigureAwait(false);
         return await _ended.Task.ConfigureAwait(false);
     }
 
     private async Task ReadAsync(BufferBudget budget, MessageDispatcher dispatcher)
     {
+        await AsyncSignal.AfterAsync(ReadHandlerSource.Task).ConfigureAwait(false);
         var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
         new FrameReader(_stream, budget, _membership, listener, dispatcher, cause =>
         {
@@ -57,7 +61,14 @@ internal sealed class SocketAssociation : AssociationHandle
     private void Close()
     {
         _writer.Complete();
-        if (!_ended.Task.IsCompleted) _ = Task.Delay(Linger).ContinueWith(_ => End(null), TaskScheduler.Default);
+        if (!_ended.Task.IsCompleted) _ = LingerAsync();
+    }
+
+    private async Task LingerAsync()
+    {
+        using var linger = new Deadline(Linger);
+        await AsyncSignal.AfterAsync(_ended.Task, linger.Token).ConfigureAwait(false);
+        End(null);
     }
 
     private void End(Exception? cause) => _ended.TrySetResult(cause);

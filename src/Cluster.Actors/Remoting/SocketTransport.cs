@@ -12,7 +12,8 @@ namespace Cluster.Actors.Remoting;
 
 /// <summary>
 /// Akka remoting over TCP sockets (docs/formats/remoting.md). Remoting sees a connection only after TLS and the greetings.
-/// A failure ends its own connection and nothing else.
+/// A failure ends its own connection and nothing else. Between its start and its stop it does not use the runtime's pool, so each wait
+/// begins in an <see cref="AwaitScope"/> and ends by an <see cref="AsyncSignal"/>.
 /// </summary>
 public sealed class SocketTransport : Transport
 {
@@ -75,7 +76,8 @@ public sealed class SocketTransport : Transport
         int port = _settings.PublicPort > 0 ? _settings.PublicPort : ((IPEndPoint)_listener.LocalEndPoint!).Port;
         _address = AddressOf(_settings.PublicHost, port);
         var remoting = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = AcceptAsync(_listener, remoting.Task);
+        var listener = _listener;
+        new Thread(() => Accept(listener, remoting.Task)) { IsBackground = true, Name = "remoting-port" }.UnsafeStart();
         return (_address, remoting);
     }
 
@@ -84,6 +86,7 @@ public sealed class SocketTransport : Transport
         Stream? stream = null;
         try
         {
+            await new ClientPoolSwitch(isNeeded: true);
             var socket = await _sockets.ConnectAsync(remoteAddress.Host!, remoteAddress.Port!.Value, _stopping.Token).ConfigureAwait(false);
             stream = StreamOf(socket);
             await GreetAsync(socket, stream, remoteAddress).ConfigureAwait(false);
@@ -97,8 +100,7 @@ public sealed class SocketTransport : Transport
             else if (e is AuthenticationException)
                 ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");
             else if (e is InvalidDataException) ReportPeer(remoteAddress, e.Message);
-            if (e is AuthenticationException)
-                await Task.Delay(RefusalPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (e is AuthenticationException) await Deadline.DelayAsync(RefusalPause, _stopping.Token).ConfigureAwait(false);
             throw new InvalidAssociationException($"no connection to {remoteAddress}: {e.Message}");
         }
     }
@@ -113,8 +115,7 @@ public sealed class SocketTransport : Transport
 
     private async Task GreetAsync(LoopStream socket, Stream stream, Address remote)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        timeout.CancelAfter(GreetingTimeout);
+        using var timeout = new Deadline(GreetingTimeout, _stopping.Token);
         if (stream is SslStream encrypted) await _tls!.ConnectAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
         bool greetsFirst;
         lock (_unanswered) greetsFirst = _unanswered.Count < AssociationsMax && _unanswered.Add(remote);
@@ -147,25 +148,25 @@ public sealed class SocketTransport : Transport
         lock (_unanswered) _unanswered.Remove(remote);
     }
 
-    private async Task AcceptAsync(Socket listener, Task<IAssociationEventListener> started)
+    private void Accept(Socket listener, Task<IAssociationEventListener> started)
     {
-        var remoting = await started.ConfigureAwait(false);
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                var socket = await listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
+                started.Wait(_stopping.Token);
+                var socket = listener.Accept();
                 NodeExtension.Get(System).WasDialled = true;
-                _ = WelcomeAsync(socket, (IPEndPoint)socket.RemoteEndPoint!, remoting);
+                AwaitScope.Run(_ => _ = WelcomeAsync(socket, (IPEndPoint)socket.RemoteEndPoint!, started.Result), null);
             }
             catch (Exception) when (_stopping.IsCancellationRequested)
             {
                 return;
             }
-            catch (SocketException e)
+            catch (Exception e) when (e is SocketException or OutOfMemoryException)
             {
                 if (_strangers.IsNew(e.Message)) _log.Warning("cannot accept a connection: {Cause}", e.Message);
-                await Task.Delay(AcceptPause).ConfigureAwait(false);
+                Thread.Sleep(AcceptPause);
             }
         }
     }
@@ -181,8 +182,7 @@ public sealed class SocketTransport : Transport
             BeginGreeting(socket);
             var stream = StreamOf(socket);
             owned = stream;
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            timeout.CancelAfter(GreetingTimeout);
+            using var timeout = new Deadline(GreetingTimeout, _stopping.Token);
             if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
             var welcome = Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}"));
             await stream.WriteAsync(welcome, timeout.Token).ConfigureAwait(false);

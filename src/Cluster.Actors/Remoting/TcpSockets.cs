@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
+using Cluster.Storage;
 
 namespace Cluster.Actors.Remoting;
 
@@ -9,6 +10,9 @@ internal sealed class TcpSockets(TransportSettings settings)
 {
     /// <summary>The kernel repeats a lost SYN after 1, 2 and 4 s. Further sockets at this interval find a healed network sooner.</summary>
     private static readonly TimeSpan AttemptInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A name server that hangs holds these threads, and no others.</summary>
+    private static readonly WorkerPool Lookups = new("name-lookup", threadsMax: 64);
 
     public async Task<Socket> ListenAsync()
     {
@@ -32,10 +36,9 @@ internal sealed class TcpSockets(TransportSettings settings)
     /// <summary>The first attempt that ends decides.</summary>
     public async Task<LoopStream> ConnectAsync(string host, int port, CancellationToken cancellation)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(settings.ConnectTimeout);
+        using var timeout = new Deadline(settings.ConnectTimeout, cancellation);
         var peer = new IPEndPoint(await ResolveAsync(host, timeout.Token).ConfigureAwait(false), port);
-        var attempts = new Dictionary<Task, LoopStream>();
+        var attempts = new Dictionary<Task<SocketError>, LoopStream>();
         try
         {
             while (true)
@@ -43,9 +46,9 @@ internal sealed class TcpSockets(TransportSettings settings)
                 timeout.Token.ThrowIfCancellationRequested();
                 var attempt = Open(new Socket(peer.AddressFamily, SocketType.Stream, ProtocolType.Tcp), peer);
                 attempts.Add(attempt.WhenConnectedAsync(), attempt);
-                var first = await Task.WhenAny([.. attempts.Keys, Task.Delay(AttemptInterval, timeout.Token)])
-                    .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                if (first is not Task<SocketError> ended) continue;
+                using var interval = new Deadline(AttemptInterval, timeout.Token);
+                await AsyncSignal.AfterAsync(Task.WhenAny(attempts.Keys), interval.Token).ConfigureAwait(false);
+                if (attempts.Keys.FirstOrDefault(static one => one.IsCompleted) is not { } ended) continue;
                 if (await ended.ConfigureAwait(false) is var error and not SocketError.Success) throw new SocketException((int)error);
                 attempts.Remove(ended, out var connected);
                 return connected!;
@@ -83,7 +86,9 @@ internal sealed class TcpSockets(TransportSettings settings)
     private async Task<IPAddress> ResolveAsync(string host, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(host, out var literal)) return literal;
-        var all = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
+        var lookup = Lookups.RunAsync(() => Dns.GetHostAddresses(host), cancellation);
+        await AsyncSignal.AfterAsync(lookup, cancellation).ConfigureAwait(false);
+        var all = await lookup.WaitAsync(cancellation).ConfigureAwait(false);
         var preferred = settings.PrefersIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         return Array.Find(all, address => address.AddressFamily == preferred)
             ?? all.FirstOrDefault()

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
@@ -59,9 +60,9 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
         var reply = await AskAsync(shards.Map.First, command, new ConnectionSession()).ConfigureAwait(false);
         if (reply.IsRefused || shards.Map is { Serving.Length: 1, IsMoving: false }) return reply.Resp;
         string? failure = topology.Level < FeatureLevels.ClusterState ? await CopyToAllAsync().ConfigureAwait(false) : null;
-        // A quarter more covers clocks of different speeds, and a timer that fires early.
+        // A quarter more covers clocks of different speeds.
         if (Math.Max(topology.Level, topology.RequiredLevel) >= FeatureLevels.ClusterState)
-            await Task.Delay(SharedCode.Lease * 1.25).ConfigureAwait(false);
+            await Deadline.DelayAsync(SharedCode.Lease * 1.25).ConfigureAwait(false);
         return failure is null ? reply.Resp : ErrorOf(Encoding.UTF8.GetBytes(failure));
     }
 
@@ -142,7 +143,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
     {
         var completion = new Completion();
         (batch.Owner, batch.Policy, batch.Session) = (completion, policy, session);
-        if (shards.QueueOf(shard).Submit(batch)) await completion.Task.ConfigureAwait(false);
+        if (shards.QueueOf(shard).Submit(batch)) await completion.Signal.WaitAsync().ConfigureAwait(false);
         else batch.RefuseUnanswered(ShardQueue.FullError);
         var answer = Answer.Of(batch);
         batch.Release();
@@ -158,8 +159,10 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
         public static Answer Of(CommandBatch batch) => new(batch.ReplyTo(0).Kind, batch.ReplyBytes(0).ToArray(), batch.IsRefused(0));
     }
 
-    private sealed class Completion() : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IBatchOwner
+    private sealed class Completion : IBatchOwner
     {
-        public void Completed(CommandBatch batch) => SetResult();
+        public AsyncSignal Signal { get; } = new();
+
+        public void Completed(CommandBatch batch) => Signal.Set();
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 
 namespace Cluster.Node.Resp;
@@ -118,7 +119,7 @@ internal sealed partial class ReplyRound
             if (attempt > 0)
             {
                 await sink.FlushAsync().ConfigureAwait(false);
-                await Task.Delay(Math.Min(attempt, PauseMillisMax)).ConfigureAwait(false);
+                await Deadline.DelayAsync(TimeSpan.FromMilliseconds(Math.Min(attempt, PauseMillisMax))).ConfigureAwait(false);
             }
 
             var rest = batch.CopyDeferred();

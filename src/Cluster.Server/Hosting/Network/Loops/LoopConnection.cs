@@ -41,8 +41,7 @@ internal sealed class LoopConnection : IDuplexPipe, IDisposable
     /// <summary>Before the first read or write. The handshake stays off the loop.</summary>
     public async Task EncryptAsync(SslStreamCertificateContext certificate, CancellationToken cancellation)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(HandshakeTimeout);
+        using var timeout = new Deadline(HandshakeTimeout, cancellation);
         var tls = new SslStream(_stream, leaveInnerStreamOpen: true);
         (_tls, Input, Output) = (tls, PipeReader.Create(tls, TlsReads), new SocketOutput(tls));
         await tls.AuthenticateAsServerAsync(new() { ServerCertificateContext = certificate }, timeout.Token).ConfigureAwait(false);

@@ -20,6 +20,9 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
     /// <summary>A query stops after its first row.</summary>
     public bool IsScalar { get; init; }
 
+    /// <summary>The provider's own question, which needs no reader's snapshot.</summary>
+    public bool IsAside { get; init; }
+
     public CancellationToken Cancellation => cancellation;
 
     public bool HasTime => timeoutSeconds == 0 || Stopwatch.GetElapsedTime(_start).TotalSeconds < timeoutSeconds;

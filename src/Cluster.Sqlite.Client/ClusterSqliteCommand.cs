@@ -10,6 +10,7 @@ public sealed class ClusterSqliteCommand : DbCommand
 {
     private ClusterSqliteConnection? _connection;
     private volatile CancellationTokenSource? _running;
+    private ResultReader? _reader;
     private int? _timeout;
 
     public ClusterSqliteCommand()
@@ -83,6 +84,13 @@ public sealed class ClusterSqliteCommand : DbCommand
     protected override Task<DbDataReader> ExecuteDbDataReaderAsync(CommandBehavior behavior, CancellationToken cancellationToken) =>
         RunAsync(behavior, isAsync: true, cancellationToken);
 
+    /// <summary>As on a file, its reader gives up its snapshot. The rows stay readable.</summary>
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing) _reader?.EndSnapshot();
+        base.Dispose(disposing);
+    }
+
     private static int Changes(DbDataReader reader)
     {
         using (reader) return reader.RecordsAffected;
@@ -104,17 +112,22 @@ public sealed class ClusterSqliteCommand : DbCommand
 
         // Never disposed, so that Cancel is safe at any time. It has no timer and no handle.
         var running = _running = new();
+        var session = connection.Session;
         using var link = cancellation.Register(running.Cancel);
         try
         {
-            var call = new Call(isAsync, connection.Session.Timeout(CommandTimeout), running.Token) { IsScalar = isScalar };
-            var results = await connection.Session.ExecuteAsync(statements, call).ConfigureAwait(false);
+            var call = new Call(isAsync, session.Timeout(CommandTimeout), running.Token) { IsScalar = isScalar };
+            var results = await session.ExecuteAsync(statements, call).ConfigureAwait(false);
             WasLocal = results is [{ IsLocal: true }, ..];
-            return new ResultReader(results, connection, behavior.HasFlag(CommandBehavior.CloseConnection));
+            return _reader = new ResultReader(results, connection, behavior.HasFlag(CommandBehavior.CloseConnection)).BeginSnapshot();
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
             throw new TaskCanceledException(null, null, cancellation);
+        }
+        finally
+        {
+            session.EndReader(null);
         }
     }
 

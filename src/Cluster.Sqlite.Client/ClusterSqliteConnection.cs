@@ -49,8 +49,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     public override string DataSource => string.Join(',', _database?.Settings.Nodes.Select(node => node.Authority) ?? []);
 
     /// <summary>Asks the cluster for the version of its SQLite.</summary>
-    public override string ServerVersion =>
-        (string)RunAsync("SELECT sqlite_version() FROM pragma_user_version", isAsync: false).GetAwaiter().GetResult()[0].Rows.First()[0];
+    public override string ServerVersion => (string)Ask("SELECT sqlite_version() FROM pragma_user_version").First()[0];
 
     public override ConnectionState State => _isOpen ? ConnectionState.Open : ConnectionState.Closed;
 
@@ -79,6 +78,7 @@ public sealed class ClusterSqliteConnection : DbConnection
         if (!_isOpen) return;
         try
         {
+            _session?.EndReaders();
             Transaction?.Dispose();
         }
         finally
@@ -91,6 +91,7 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     public override async Task CloseAsync()
     {
+        _session?.EndReaders();
         if (Transaction is { } open) await open.DisposeAsync().ConfigureAwait(false);
         Close();
     }
@@ -121,9 +122,14 @@ public sealed class ClusterSqliteConnection : DbConnection
     internal Task<List<StatementResult>> RunAsync(string sql, bool isAsync, CancellationToken cancellation = default) =>
         Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, Session.Timeout(DefaultTimeout), cancellation));
 
+    internal IEnumerable<object[]> Ask(string sql) => Session
+        .ExecuteAsync(SqlText.Split(sql), new(isAsync: false, Session.Timeout(DefaultTimeout)) { IsAside = true })
+        .GetAwaiter().GetResult()[0].Rows;
+
     /// <summary>Rolls an open transaction back, without waiting.</summary>
     internal void EndSession()
     {
+        _session?.EndReaders();
         _session?.Dispose();
         (_session, Transaction) = (null, null);
     }

@@ -13,16 +13,19 @@ internal sealed record Column(string Name, string? DeclaredType, string? Table, 
 
 /// <param name="Changes">Null for a query.</param>
 /// <param name="Buffer">Holds the rows of all results of its command.</param>
+/// <param name="Snapshot">Names the state that it shows. Null if its reader would keep none on a file.</param>
 internal sealed record StatementResult(
-    Column[] Columns, IEnumerable<object[]> Rows, long? Changes, RowBuffer? Buffer = null, bool IsLocal = false);
+    Column[] Columns, IEnumerable<object[]> Rows, long? Changes, RowBuffer? Buffer = null, bool IsLocal = false, string? Snapshot = null);
 
 /// <summary>A committed state. A database that is deleted and created again has a new id, and counts anew.</summary>
-internal sealed record Position(string DatabaseId, long Txid);
+/// <param name="Snapshot">Names that state, or an earlier one.</param>
+internal sealed record Position(string DatabaseId, long Txid, string? Snapshot = null);
 
 /// <param name="Results">Of the statements before the one that failed.</param>
 /// <param name="IsResting">The baton holds all of the stream's state. Null from a writer of 0.3.0, which knows no sessions.</param>
 internal sealed record PipelineReply(
-    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool? IsResting);
+    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool? IsResting,
+    string? Snapshot);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
@@ -30,7 +33,9 @@ internal static class Hrana
     // It loads SQLite, which knows the time zone.
     static Hrana() => RuntimeHelpers.RunClassConstructor(typeof(Microsoft.Data.Sqlite.SqliteConnection).TypeHandle);
 
-    public static ReadOnlyMemory<byte> Write(string? baton, Statement[] statements, bool closes, Call call, bool switchesKeys = false)
+    public static ReadOnlyMemory<byte> Write(
+        string? baton, Statement[] statements, bool closes, Call call, bool switchesKeys = false, bool holds = false,
+        string? snapshot = null)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
@@ -40,6 +45,8 @@ internal static class Hrana
         json.WriteBase64String("zone", ZoneTable.Local);
         if (call.IsScalar) json.WriteBoolean("is_scalar", true);
         if (switchesKeys) json.WriteBoolean("switches_keys", true);
+        if (holds) json.WriteBoolean("holds", true);
+        if (holds) json.WriteString("snapshot", snapshot);
         if (call.Limits is var (wait, run))
         {
             json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));
@@ -75,6 +82,7 @@ internal static class Hrana
         var results = new List<StatementResult>();
         ClusterSqliteException? error = null;
         bool isInTransaction = false;
+        string? snapshot = reply.Text("snapshot");
         foreach (var item in reply.GetProperty("results").EnumerateArray())
         {
             if (!item.TryGetProperty("response", out var response))
@@ -84,7 +92,7 @@ internal static class Hrana
             else if (response.TryGetProperty("result", out var batch))
             {
                 var steps = batch.GetProperty("step_results").EnumerateArray().TakeWhile(IsSet);
-                results.AddRange(steps.Select(step => ReadResult(step, body, rowsAt)));
+                results.AddRange(steps.Select(step => ReadResult(step, body, rowsAt, snapshot)));
                 error = batch.GetProperty("step_errors").EnumerateArray().Where(IsSet).Select(ReadError).FirstOrDefault();
             }
             else if (response.TryGetProperty("is_autocommit", out var isAutocommit))
@@ -94,10 +102,10 @@ internal static class Hrana
         }
 
         var txid = reply.GetProperty("txid");
-        var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64()) : null;
+        var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64(), snapshot) : null;
         bool? isResting = reply.TryGetProperty("is_resting", out var resting) ? resting.GetBoolean() : null;
         if (error is not null) body.Dispose();
-        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting);
+        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot);
     }
 
     public static string? Text(this JsonElement parent, string name) =>
@@ -162,7 +170,7 @@ internal static class Hrana
         return body.Length;
     }
 
-    private static StatementResult ReadResult(JsonElement result, RowBuffer body, long rowsAt)
+    private static StatementResult ReadResult(JsonElement result, RowBuffer body, long rowsAt, string? snapshot)
     {
         var columns = result.GetProperty("cols").EnumerateArray()
             .Select(c => new Column(c.Text("name")!, c.Text("decltype"), c.Text("table"), c.Text("origin"))).ToArray();
@@ -170,7 +178,8 @@ internal static class Hrana
             ? PackedRows.Read(body, rowsAt + range[0].GetInt64(), rowsAt + range[1].GetInt64(), columns.Length)
             : [.. result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray())];
         bool isQuery = columns.Length > 0 && result.GetProperty("is_readonly").GetBoolean();
-        return new(columns, rows, isQuery ? null : result.GetProperty("affected_row_count").GetInt64(), body);
+        long? changes = isQuery ? null : result.GetProperty("affected_row_count").GetInt64();
+        return new(columns, rows, changes, body, Snapshot: result.TryGetProperty("has_snapshot", out _) ? snapshot : null);
     }
 
     private static object ReadValue(JsonElement value) => value.Text("type") switch
@@ -186,6 +195,7 @@ internal static class Hrana
     private static ClusterSqliteException ReadError(JsonElement error)
     {
         int code = error.GetProperty("extended_code").GetInt32();
-        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient: (code & 0xff) == SQLITE_BUSY);
+        bool isTransient = (code & 0xff) == SQLITE_BUSY && error.Text("code") != "SNAPSHOT_LOST";
+        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient);
     }
 }

@@ -13,6 +13,9 @@ internal sealed class RemoteDatabase
     private readonly ReadFloor _floor = new();
     private readonly ConcurrentStack<Session> _pool = new();
 
+    /// <summary>The hashes of queries under whose readers other commands have run. A collision costs only a request.</summary>
+    private readonly int[] _outerQueries = new int[4096];
+
     private RemoteDatabase(ConnectionSettings settings)
     {
         Settings = settings;
@@ -23,6 +26,10 @@ internal sealed class RemoteDatabase
     public ConnectionSettings Settings { get; }
 
     public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
+
+    public bool IsOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] == hash;
+
+    public void AddOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] = hash;
 
     public Session TakeSession() => _pool.TryPop(out var session) ? session : new(this);
 
@@ -39,6 +46,7 @@ internal sealed class RemoteDatabase
             var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
             var reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
             if (reply.Position is { } position) _floor.Raise(position);
+            if (reply.Error is { SqliteExtendedErrorCode: SQLitePCL.raw.SQLITE_BUSY_SNAPSHOT }) _floor.Doubt();
             return reply;
         }
         catch
@@ -54,7 +62,7 @@ internal sealed class RemoteDatabase
         if (!Settings.LocalReads || !_replica.IsFound()) return null;
         var floor = _floor.Within(Settings.MaxStaleness) ?? await ConfirmAsync(call).ConfigureAwait(false);
         string? path = floor is null ? null : await _replica.PathWithAsync(floor, call).ConfigureAwait(false);
-        return path is null ? null : ReplicaQuery.TryRun(path, queries, call);
+        return path is null ? null : ReplicaQuery.TryRun(path, floor!.Snapshot, queries, call);
     }
 
     public Task<bool> ExistsAsync(Call call) => IsThereAsync(() => ConfirmAsync(call), call);

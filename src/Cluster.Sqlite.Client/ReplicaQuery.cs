@@ -15,7 +15,7 @@ internal static class ReplicaQuery
     private const int StepsPerCheck = 1000;
 
     /// <summary>Null after an error or at the limit. The writer then gives the answer, or the error that counts.</summary>
-    public static List<StatementResult>? TryRun(string path, Statement[] queries, Call call)
+    public static List<StatementResult>? TryRun(string path, string? snapshot, Statement[] queries, Call call)
     {
         var options = new SqliteConnectionStringBuilder
         {
@@ -29,10 +29,9 @@ internal static class ReplicaQuery
             using var connection = new SqliteConnection(options.ConnectionString);
             connection.Open();
             EntityFunctions.Register(connection.Handle!);
-            sqlite3_set_authorizer(connection.Handle, (strdelegate_authorizer)Authorize, null);
             sqlite3_progress_handler(
                 connection.Handle, StepsPerCheck, _ => clock.Elapsed > limit || call.Cancellation.IsCancellationRequested ? 1 : 0, null);
-            return results = Run(connection, queries, rows, call);
+            return results = Run(connection, snapshot, queries, rows, call);
         }
         catch (Exception error) when (error is SqliteException or RowBufferException or InsufficientMemoryException)
         {
@@ -48,15 +47,22 @@ internal static class ReplicaQuery
     }
 
     /// <summary>A view can hide a question about the session, which only the writer has.</summary>
-    private static int Authorize(object state, int action, string? first, string? second, string? database, string? view) =>
+    private static int Authorize(int action, string? first, string? second) =>
         (action == SQLITE_FUNCTION && Statement.CounterOf(second!.ToUpperInvariant()) != Counters.None)
         || (action == SQLITE_READ && first!.StartsWith("pragma_", StringComparison.OrdinalIgnoreCase)) ? SQLITE_DENY : SQLITE_OK;
 
-    private static List<StatementResult>? Run(SqliteConnection connection, Statement[] queries, RowBuffer rows, Call call)
+    private static List<StatementResult>? Run(SqliteConnection connection, string? snapshot, Statement[] queries, RowBuffer rows, Call call)
     {
         var results = new List<StatementResult>();
+        bool readsTable = false;
+        sqlite3_set_authorizer(connection.Handle, (object _, int action, string? first, string? second, string? _, string? _) =>
+        {
+            readsTable |= action == SQLITE_READ;
+            return Authorize(action, first, second);
+        }, null);
         foreach (var query in queries)
         {
+            readsTable = false;
             using var command = new SqliteCommand(query.Sql, connection);
             foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
             using var reader = command.ExecuteReader();
@@ -71,7 +77,8 @@ internal static class ReplicaQuery
                 if (call.IsScalar) break;
             }
 
-            results.Add(new(columns, PackedRows.Read(rows, start, rows.Length, columns.Length), Changes: null, rows, IsLocal: true));
+            var packed = PackedRows.Read(rows, start, rows.Length, columns.Length);
+            results.Add(new(columns, packed, Changes: null, rows, IsLocal: true, readsTable && rows.Length > start ? snapshot : null));
         }
 
         return results;

@@ -4,11 +4,13 @@ using System.Data.Common;
 
 namespace Cluster.Sqlite.Client;
 
-/// <summary>Reads results that have arrived whole, so it holds no lock and no failover can interrupt it.</summary>
+/// <summary>Reads results that have arrived whole, so no failover can interrupt it. Its session keeps its snapshot.</summary>
 internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteConnection connection, bool closesConnection) : DbDataReader
 {
     private readonly List<StatementResult> _sets = results.FindAll(result => result.Columns.Length > 0);
     private readonly Dictionary<int, Type> _seenTypes = [];
+    private readonly Session _session = connection.Session;
+    private object? _snapshot;
     private (object Stored, object Value) _converted;
     private int _set;
     private IEnumerator<object[]>? _rows;
@@ -40,13 +42,31 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
 
     public override object this[string name] => GetValue(GetOrdinal(name));
 
-    public override bool Read() =>
-        Current is { } set && (_row = (_rows ??= set.Rows.GetEnumerator()).MoveNext() ? _rows.Current : null) is not null;
+    /// <summary>As on a file, it lasts from the start of a result until a Read finds no more rows.</summary>
+    public ResultReader BeginSnapshot()
+    {
+        if (Current?.Snapshot is { } name && connection.State == ConnectionState.Open) _snapshot = _session.BeginReader(name);
+        return this;
+    }
+
+    public void EndSnapshot()
+    {
+        if (Interlocked.Exchange(ref _snapshot, null) is { } reader) _session.EndReader(reader);
+    }
+
+    public override bool Read()
+    {
+        if (Current is { } set && (_row = (_rows ??= set.Rows.GetEnumerator()).MoveNext() ? _rows.Current : null) is not null) return true;
+        EndSnapshot();
+        return false;
+    }
 
     public override bool NextResult()
     {
         (_set, _rows, _first, _row) = (_set + 1, null, null, null);
         _seenTypes.Clear();
+        EndSnapshot();
+        BeginSnapshot();
         return Current is not null;
     }
 
@@ -54,6 +74,7 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
     {
         if (_isClosed) return;
         _isClosed = true;
+        EndSnapshot();
         results.ForEach(result => result.Buffer?.Dispose());
         if (closesConnection) connection.Close();
     }

@@ -80,7 +80,7 @@ internal sealed class SchemaTable(StatementResult result, ClusterSqliteConnectio
     {
         try
         {
-            return connection.State == ConnectionState.Open ? connection.RunAsync(sql, false).GetAwaiter().GetResult()[0].Rows : [];
+            return connection.State == ConnectionState.Open ? connection.Ask(sql) : [];
         }
         catch (ClusterSqliteException error) when (error.SqliteErrorCode == SQLitePCL.raw.SQLITE_ERROR)
         {

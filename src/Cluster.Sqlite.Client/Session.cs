@@ -8,6 +8,7 @@ namespace Cluster.Sqlite.Client;
 /// I1. A command is repeated, and an error is transient, only if nothing of that command was or can be committed.
 /// I2. No statement of a transaction runs outside it. After the loss of its stream, all fail until the application ends it.
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
+/// I4. While a reader is open, a statement runs in the state of that reader's query and the connection's own commits, or fails.
 /// </summary>
 internal sealed class Session(RemoteDatabase database) : IDisposable
 {
@@ -24,6 +25,14 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Settings that precede the next command.</summary>
     private Statement[] _unsent = [];
 
+    /// <summary>The readers that would keep a snapshot on a file, and the hash of the query that began it.</summary>
+    private readonly HashSet<object> _readers = [];
+    private int _outerQuery;
+    private volatile string? _snapshot;
+
+    /// <summary>Whether requests ask the writer to hold the snapshot, and whether it does.</summary>
+    private volatile bool _holds, _isHeld;
+
     public bool IsInTransaction => _state.IsInTransaction;
 
     /// <summary>False if the last reply came from a writer of 0.3.0.</summary>
@@ -32,7 +41,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Lets PRAGMA foreign_keys act inside a transaction. Call <see cref="SetForeignKeys"/> after that has ended.</summary>
     public bool SwitchesKeys { get; set; }
 
-    private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary);
+    private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary || _isHeld);
 
     public void Open()
     {
@@ -58,6 +67,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         else _turn.Wait(call.Cancellation);
         try
         {
+            if (!call.IsAside) ChooseSnapshot(statements, call);
             return await RepeatAsync(statements, call).ConfigureAwait(false);
         }
         catch (ClusterSqliteException error) when (error.IsTransient && statements is [{ Kind: StatementKind.Rollback }])
@@ -69,6 +79,34 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             if (NeedsStream) _keepAlive ??= new(KeepAlive, new WeakReference<Session>(this), KeepAliveInterval, KeepAliveInterval);
             _turn.Release();
         }
+    }
+
+    /// <summary>Returns the argument of <see cref="EndReader"/>.</summary>
+    public object BeginReader(string snapshot)
+    {
+        object reader = new();
+        lock (_readers)
+        {
+            if (_readers.Count == 0) _snapshot = snapshot;
+            _readers.Add(reader);
+        }
+
+        return reader;
+    }
+
+    /// <param name="reader">Null after a command, which may have left none.</param>
+    public void EndReader(object? reader)
+    {
+        lock (_readers)
+            if ((reader is not null && !_readers.Remove(reader)) || _readers.Count > 0) return;
+        _holds = false;
+        if (_isHeld && !IsInTransaction) _ = ReleaseSnapshotAsync(); // A transaction's next request does that.
+    }
+
+    public void EndReaders()
+    {
+        lock (_readers) _readers.Clear();
+        EndReader(null);
     }
 
     /// <summary>Between transactions. It cannot fail, so no error leaves a connection without its checks.</summary>
@@ -103,6 +141,30 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         _turn.Release();
     }
 
+    private async Task ReleaseSnapshotAsync()
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        if (_isHeld && !_holds) await ((Task)SendAsync([], InBackground())).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _turn.Release();
+    }
+
+    /// <summary>
+    /// I4. Most readers end before the next command, so the writer holds a snapshot only from that command on, which is too late if
+    /// another has committed. A query that has had such a command is therefore held from its start.
+    /// </summary>
+    private void ChooseSnapshot(Statement[] statements, Call call)
+    {
+        lock (_readers) _holds = _readers.Count > 0;
+        if (_holds)
+        {
+            database.AddOuterQuery(_outerQuery);
+            return;
+        }
+
+        (_snapshot, _outerQuery) = (null, statements[0].Sql.GetHashCode(StringComparison.Ordinal));
+        _holds = statements is [{ Kind: StatementKind.Query }] && !call.IsScalar && database.IsOuterQuery(_outerQuery);
+    }
+
     /// <summary>At once, or after a request in the background and before the next command.</summary>
     private async Task InTurnAsync(Action change)
     {
@@ -121,7 +183,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             {
                 call.Cancellation.ThrowIfCancellationRequested();
                 _state.Admit(statements); // I2, I3
-                var local = _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere)
+                var local = !_holds && _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere)
                     ? await database.TryReadLocallyAsync(statements, call).ConfigureAwait(false)
                     : null;
                 return local ?? await SendAsync(statements, call).ConfigureAwait(false);
@@ -142,8 +204,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
         bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
-        bool closes = onlyReads && _baton is null;
-        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys);
+        bool holds = _holds, closes = onlyReads && _baton is null && !holds;
+        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys, holds, _snapshot);
 
         // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.
         bool mayKeepLock = IsInTransaction || Array.Exists(statements, statement => statement.Verb is "BEGIN" or "SAVEPOINT");
@@ -171,7 +233,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         bool mayHaveCommitted = _state.MayCommit(done);
         (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
-        if (_baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
+        _isHeld = holds && reply.Snapshot is not null;
+        if (_isHeld) _snapshot = reply.Snapshot;
+        else if (_baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
         if (_baton is null || reply.Results.Count < settings.Length) Abandon(pending: null); // I3
 
         // A writer of 0.3.0 refuses some settings. The application gets that error once.
@@ -187,7 +251,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     {
         _state.LoseStream();
         _ = ReleaseAsync(_isResting ? null : _baton, pending);
-        (_baton, _isResting) = (null, false);
+        (_baton, _isResting, _isHeld) = (null, false, false);
     }
 
     /// <summary>If this fails, the writer ends the stream at its idle limit.</summary>

@@ -41,14 +41,15 @@ internal sealed class DatabaseWriter : IDisposable
         try
         {
             Fence.Open();
+            Sql = new SqlService(database, this, new FileStates(Path, lease.Head), lifetime.Token);
         }
         catch
         {
+            Fence.Dispose();
             _shipper.Dispose();
             throw;
         }
 
-        Sql = new SqlService(database, this, lifetime.Token);
         _sync = new RepeatedStep("the sync", _log);
         _compaction = new RepeatedStep("compaction", _log);
         var compaction = new DatabaseCompaction(database, lease);

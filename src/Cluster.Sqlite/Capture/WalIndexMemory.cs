@@ -34,6 +34,9 @@ internal readonly struct WalIndexMemory(DatabaseFile file)
     private const int BackfillAttempted = 32;
     private const int FirstFrame = 34;
 
+    /// <summary>Counts commits. A read that begins later sees at least this one. The connection must have read in WAL mode.</summary>
+    public uint Commits => Volatile.Read(ref Words(file.MapIndex(0))[2]);
+
     /// <summary>Null while a writer updates the header, or if one died doing so. The connection must have read in WAL mode.</summary>
     public WalIndex? Read()
     {

@@ -168,6 +168,27 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(other, Count))));
     }
 
+    [Theory]
+    [InlineData(false, "2")]
+    [InlineData(true, "SNAPSHOT_LOST")]
+    public async Task A_readers_snapshot_goes_on_with_the_next_writer_unless_another_has_committed(bool anotherCommits, string expected)
+    {
+        await StartAsync(Patient);
+        var first = await HoldAsync(null, Insert);
+        if (anotherCommits) Run(_writer.Path, "INSERT INTO t VALUES(7)");
+        await _writer.SyncAsync();
+        await using var next = new TestDatabase(Log);
+        _writer = await next.TakeOverAsync();
+        var second = await HoldAsync(first.GetProperty("snapshot").GetString(), "INSERT INTO t VALUES(2)");
+        Assert.Equal(expected, anotherCommits ? second.Summary() : second.Summary() + await RunAsync(Count));
+
+        Task<JsonElement> HoldAsync(string? snapshot, string sql) => CallAsync(JsonSerializer.Serialize(new
+        {
+            session = new { holds = true, snapshot },
+            requests = new[] { new { type = "execute", stmt = new { sql, want_rows = false } } },
+        }));
+    }
+
     [Fact]
     public async Task A_function_that_could_outlast_the_limit_is_refused()
     {

@@ -7,7 +7,9 @@ namespace Cluster.Node.SqliteCluster;
 
 internal sealed record SqlColumn(string Name, string? DeclaredType, string? Table, string? Origin);
 
-internal sealed record StatementResult(SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly);
+/// <param name="HasSnapshot">On a file, its reader would keep a read transaction until the last row.</param>
+internal sealed record StatementResult(
+    SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly, bool HasSnapshot);
 
 internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly);
 
@@ -20,7 +22,8 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
     private readonly List<(int At, RowRange Range)> _gaps = [];
 
     public static SqlReply Write(
-        string databaseId, string? baton, bool isResting, HranaRequest[] requests, object?[] outcomes, bool isCursor, ResultBudget results)
+        string databaseId, string? baton, bool isResting, string? snapshot, HranaRequest[] requests, object?[] outcomes, bool isCursor,
+        ResultBudget results)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
@@ -30,6 +33,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
         json.WriteString("baton", baton);
         json.WriteNull("base_url");
         if (results.IsPacked) json.WriteBoolean("is_resting", isResting);
+        if (results.IsPacked) json.WriteString("snapshot", snapshot);
         if (isCursor) reply.Entries((object?[])outcomes[0]!);
         else reply.List("results", requests.Zip(outcomes), pair => reply.Response(pair.First.Type, pair.Second));
         reply.EndLine();
@@ -105,6 +109,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 List("cols", result.Columns, Value);
                 if (results.IsPacked) List("packed_rows", [result.Rows.Start, result.Rows.End], json.WriteNumberValue);
                 else List("rows", [result.Rows], Rows);
+                if (results.IsPacked && result.HasSnapshot) json.WriteBoolean("has_snapshot", true);
                 Counts(result);
                 break;
             case StatementException error:

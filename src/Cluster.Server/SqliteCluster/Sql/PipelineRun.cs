@@ -17,6 +17,11 @@ internal sealed class PipelineRun(
     private readonly long _clientDeadline = Environment.TickCount64 + (session.RunMs ?? uint.MaxValue);
     private long _deadline;
 
+    /// <summary>The state that the client's open reader shows, or will show.</summary>
+    private string? _snapshot = session.Snapshot;
+    private bool _hasReader;
+    private bool _isCommitting;
+
     /// <summary>A commit has begun. Until then the call can be repeated.</summary>
     public bool MayHaveCommitted { get; private set; }
 
@@ -25,13 +30,21 @@ internal sealed class PipelineRun(
 
     public HranaSession Session => session;
 
+    /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
+    public uint? State { get; private set; }
+
+    private FileStates States => writer.Sql.States;
+
     private TimeSpan Wait => TimeSpan.FromMilliseconds(
         Math.Min(limits.Wait.TotalMilliseconds, Math.Max(_clientWaitsUntil - Environment.TickCount64, WaitMin.TotalMilliseconds)));
 
     public async Task<object?[]> RunAsync(HranaRequest[] requests)
     {
         var outcomes = new object?[requests.Length];
+        if (!session.Holds || _snapshot is null || stream.Snapshot!.IsOverdue) stream.Snapshot!.Release();
+        if (stream.Snapshot.IsHeld) State = stream.Snapshot.State;
         for (int i = 0; i < requests.Length; i++) outcomes[i] = await OutcomeAsync(requests[i]).ConfigureAwait(false);
+        if (session.Holds && stream.Snapshot is not { IsHeld: true }) State = null;
         return outcomes;
     }
 
@@ -47,7 +60,7 @@ internal sealed class PipelineRun(
     {
         if (stream.IsReadOnlyTransaction) return false;
         if (!MayHaveCommitted) writer.Sql.BeginCommits(id);
-        return MayHaveCommitted = true;
+        return MayHaveCommitted = _isCommitting = true;
     }
 
     private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
@@ -131,7 +144,7 @@ internal sealed class PipelineRun(
             if (writes) CheckRight();
             if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
             StatementResult? result = null;
-            bool TryRun() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
+            bool TryRun() => (result = TryRunInSnapshot(statement, request.WantRows != false)) is not null;
             await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
             stream.IsReadOnlyTransaction |= beginsReadOnly;
             return result!;
@@ -143,7 +156,9 @@ internal sealed class PipelineRun(
 
             // Such a statement may have stayed in its transaction, or ended it. What the client sends next must not commit on its own.
             bool isCutShort = e.PrimaryCode is SQLITE_INTERRUPT or SQLITE_TOOBIG or SQLITE_NOMEM or SQLITE_FULL or SQLITE_IOERR;
+            if (isCutShort) stream.Snapshot?.Release(); // An interruption lasts while any statement is unfinished.
             if (isCutShort && wasInTransaction && (writes || !stream.IsInTransaction)) stream.Dispose();
+            if (e.ExtendedCode == SQLITE_BUSY_SNAPSHOT && session.Holds && !wasInTransaction) throw StatementException.SnapshotLost();
             throw;
         }
         finally
@@ -151,6 +166,37 @@ internal sealed class PipelineRun(
             stream.FollowTransaction(limits.Transaction);
             NeedsSync |= !stream.HasTurn;
         }
+    }
+
+    private StatementResult? TryRunInSnapshot(SqlStatement statement, bool wantsRows)
+    {
+        var (snapshot, before) = (stream.Connection.Snapshot, States.Current);
+        if (!snapshot.IsReading && !_hasReader) snapshot.State = before;
+
+        // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
+        if (session.Holds && !snapshot.IsHeld && !statement.IsSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
+            throw StatementException.SnapshotLost();
+        _isCommitting = false;
+        try
+        {
+            var result = stream.Connection.TryRun(statement, wantsRows, budget, this);
+            _hasReader |= result is { HasSnapshot: true };
+            return result;
+        }
+        finally
+        {
+            if (_isCommitting && stream.HasTurn && before == snapshot.State && States.Current != before) FollowOwnCommit(snapshot);
+            State = snapshot.State;
+        }
+    }
+
+    /// <summary>The snapshot is taken anew before the turn ends, so that the client's loop holds back no checkpoint.</summary>
+    private void FollowOwnCommit(ReaderSnapshot snapshot)
+    {
+        snapshot.State++;
+        if (!snapshot.IsHeld) return;
+        snapshot.Release();
+        snapshot.TryHold(_snapshot = States.NameOf(snapshot.State.GetValueOrDefault(), txid: null), States, limits.Transaction);
     }
 
     private async ValueTask UntilUnlockedAsync(Func<bool> attempt)

@@ -30,6 +30,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
     /// <summary>Whether all tables that it changes are temporary. Null without any.</summary>
     public bool? IsTemporary { get; private set; }
 
+    public bool ReadsTable { get; private set; }
+
     public bool CreatesView { get; private set; }
 
     /// <summary>A trigger calls changes(), which counts the rows of that trigger's last step.</summary>
@@ -38,7 +40,7 @@ internal sealed class SqlAuthorizer(bool mayWrite)
     public void BeginCompiling(string keyword, bool hasZone)
     {
         (_keyword, _hasZone, _isRunning, _stackStart) = (keyword, hasZone, false, StackPosition());
-        (Refusal, Pragma, Answer, IsTemporary, CreatesView, CountsInTrigger) = (null, null, null, null, false, false);
+        (Refusal, Pragma, Answer, IsTemporary, CreatesView, CountsInTrigger, ReadsTable) = (null, null, null, null, false, false, false);
     }
 
     public void BeginRunning() => (Refusal, _isRunning, _stackStart) = (null, true, StackPosition());
@@ -61,6 +63,7 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         }
 
         IsBound |= action == SQLITE_READ && SqlRules.Is(first, "pragma_data_version");
+        ReadsTable |= action is SQLITE_READ or SQLITE_PRAGMA && !isTemporary;
         HasUsedTemporary |= isTemporary && action != SQLITE_READ;
         if (action is SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE) IsTemporary = isTemporary && IsTemporary != false;
         CreatesView |= action is SQLITE_CREATE_VIEW or SQLITE_CREATE_TEMP_VIEW;

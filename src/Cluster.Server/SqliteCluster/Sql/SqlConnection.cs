@@ -29,6 +29,7 @@ internal sealed class SqlConnection : IDisposable
     {
         _connection = SqliteConnection.OpenWal(path, TimeSpan.FromSeconds(1), hasMutex: false);
         _db = _connection.Handle;
+        Snapshot = new(this, _db);
         try
         {
             // These limits hold for the whole process. In an application's process the watch alone limits the memory of SQL.
@@ -71,6 +72,8 @@ internal sealed class SqlConnection : IDisposable
 
     public StatementWatch Watch { get; }
 
+    public ReaderSnapshot Snapshot { get; }
+
     public StreamState State => _authorizer.State;
 
     /// <summary>It must not serve another stream.</summary>
@@ -82,7 +85,7 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Updates <see cref="State"/>. False if the connection has more than that can hold.</summary>
     public bool TrySaveState()
     {
-        if (!IsAutocommit || _authorizer.IsBound) return false;
+        if (!IsAutocommit || _authorizer.IsBound || Snapshot.IsHeld) return false;
         try
         {
             if (_authorizer.HasUsedTemporary && Number("SELECT count(*) FROM temp.sqlite_master WHERE name NOT GLOB 'sqlite_*'") > 0)
@@ -130,7 +133,12 @@ internal sealed class SqlConnection : IDisposable
                 if (sqlite3_prepare_v2(_db, answer, out handle) != SQLITE_OK) throw Error();
             }
 
-            return new SqlStatement(handle, keyword) { Pragma = _authorizer.Pragma?.Name, IsTemporary = _authorizer.IsTemporary == true };
+            string? pragma = _authorizer.Pragma?.Name;
+            return new SqlStatement(handle, keyword)
+            {
+                Pragma = pragma, IsTemporary = _authorizer.IsTemporary == true,
+                IsSetting = pragma is not null && (_authorizer.Answer is not null || SqlRules.Settings.ContainsKey(pragma)),
+            };
         }
         catch
         {
@@ -151,7 +159,7 @@ internal sealed class SqlConnection : IDisposable
             if (_functions.HasReplacedPatterns) throw;
         }
 
-        _functions.ReplacePatterns(Setting(SqlRules.CaseSensitiveLike) == 1);
+        Snapshot.Suspend(() => _functions.ReplacePatterns(Setting(SqlRules.CaseSensitiveLike) == 1));
         return TryRunOnce(statement, wantsRows, budget, run);
     }
 
@@ -161,6 +169,16 @@ internal sealed class SqlConnection : IDisposable
         _authorizer.IsOwnSql = true;
         sqlite3_exec(_db, "SELECT 1 FROM sqlite_master LIMIT 0");
         _authorizer.IsOwnSql = false;
+    }
+
+    /// <summary>The read transaction lasts at least until the result is disposed.</summary>
+    public sqlite3_stmt BeginReading()
+    {
+        _authorizer.IsOwnSql = true;
+        bool hasRow = sqlite3_prepare_v2(_db, "PRAGMA schema_version", out var handle) == SQLITE_OK && sqlite3_step(handle) == SQLITE_ROW;
+        _authorizer.IsOwnSql = false;
+        if (hasRow) return handle;
+        using (handle) throw Error();
     }
 
     /// <summary>Of an upload.</summary>
@@ -185,6 +203,7 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Rolls back.</summary>
     public void Dispose()
     {
+        Snapshot.Release();
         _connection.Dispose();
         _functions?.Dispose();
     }
@@ -212,6 +231,7 @@ internal sealed class SqlConnection : IDisposable
                 return null;
             }
 
+            bool holds = code == SQLITE_ROW && _authorizer.ReadsTable && Snapshot.IsReading;
             bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
             for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
                 if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);
@@ -219,7 +239,8 @@ internal sealed class SqlConnection : IDisposable
             if ((Watch.End() is not null && statement.IsUndoable) || code is not (SQLITE_DONE or SQLITE_OK)) throw Error();
             if (statement.WasPreparedAgain) columns = statement.Columns(null);
             long? rowid = statement.ChangesRows ? sqlite3_last_insert_rowid(_db) : null;
-            return new(columns, new(start, budget.Rows.Length), rowid is null ? 0 : sqlite3_changes(_db), rowid, statement.IsReadOnly);
+            int changes = rowid is null ? 0 : sqlite3_changes(_db);
+            return new(columns, new(start, budget.Rows.Length), changes, rowid, statement.IsReadOnly, holds);
         }
         catch (StatementException)
         {
@@ -247,7 +268,7 @@ internal sealed class SqlConnection : IDisposable
 
     private long Number(string sql) => long.Parse(Ask(sql)!, CultureInfo.InvariantCulture);
 
-    private string? Ask(string sql)
+    public string? Ask(string sql)
     {
         _authorizer.IsOwnSql = true;
         try

@@ -6,7 +6,8 @@ namespace Cluster.Node.SqliteCluster;
 /// Serves calls under one lease (docs/design/sql.md). Thread-safe.
 /// Invariant: a reply leaves only after a sync that began after its last statement, unless all of it is provisional.
 /// </summary>
-internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer, CancellationToken lifetime) : IDisposable
+internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer, FileStates states, CancellationToken lifetime)
+    : IDisposable
 {
     private const int BatonDigits = 48;
 
@@ -14,6 +15,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
     private readonly UsedBatons _used = new();
     private int _committing;
+
+    public FileStates States => states;
 
     public int Streams => _streams.Count;
 
@@ -44,9 +47,13 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
-            var reply = HranaReply.Write(database.Id, baton, resting is not null, pipeline.Requests, outcomes, call.IsCursor, results);
-            if (run.MayHaveCommitted) writer.Receipts.Finish(call.Id, reply.Gaps is [] ? reply.Json : default);
+            SqlReply Reply(long? synced) => HranaReply.Write(
+                database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
+                pipeline.Requests, outcomes, call.IsCursor, results);
+            var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
+            if (reply is not null) writer.Receipts.Finish(call.Id, reply.Gaps is [] ? reply.Json : default);
             long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
+            if (reply is null || run.Session.Holds) reply = Reply(txid);
             if (!stream.IsClosed) _streams.Park(baton!, stream);
             stream = null;
             return reply with { Txid = txid };
@@ -83,7 +90,11 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     public void RetireConnections() => _streams.RetireConnections();
 
     /// <summary>Call after the lifetime has ended.</summary>
-    public void Dispose() => _streams.Dispose();
+    public void Dispose()
+    {
+        _streams.Dispose();
+        States.Dispose();
+    }
 
     /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>
     private async Task<long> SyncAsync(CancellationToken aborted)

@@ -26,6 +26,9 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
 
     public string? Pragma { get; init; }
 
+    /// <summary>A pragma that concerns only its connection.</summary>
+    public bool IsSetting { get; init; }
+
     /// <summary>It writes only temporary objects.</summary>
     public bool IsTemporary { get; init; }
 

@@ -18,6 +18,9 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
 
     public SqlConnection Connection => IsClosed ? throw Closed() : connection;
 
+    /// <summary>Null once the connection may serve another stream.</summary>
+    public ReaderSnapshot? Snapshot => IsClosed ? null : connection.Snapshot;
+
     public bool IsClosed { get; private set; }
 
     public bool IsInTransaction => !IsClosed && !connection.IsAutocommit;
@@ -77,6 +80,7 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
     {
         if (IsClosed) return;
         IsClosed = true;
+        connection.Snapshot.Release();
         giveBack();
         ReleaseTurn();
         _upload?.Dispose();

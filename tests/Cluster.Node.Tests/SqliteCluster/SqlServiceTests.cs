@@ -169,6 +169,26 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_next_writer_refuses_a_resting_baton_exactly_if_its_request_has_committed(bool isCommitted)
+    {
+        await StartAsync(Patient);
+        string? baton = (await CallAsync(Body(null, Count))).Baton();
+        var held = HoldWritesAsync(isCommitted);
+        var write = CallAsync(Body(baton, "INSERT INTO t VALUES(NULL)"));
+        await held;
+        await using var next = new TestDatabase(Log);
+        _writer = await next.TakeOverAsync();
+        Assert.Equal(SqlCallException.Unknown, await StatusAsync(write));
+
+        var repeated = CallAsync(Body(baton, "INSERT INTO t VALUES(NULL)"));
+        if (isCommitted) Assert.Equal(SqlCallException.Expired, await StatusAsync(repeated));
+        else await repeated;
+        Assert.Equal("1", await RunAsync(Count));
+    }
+
+    [Theory]
     [InlineData(false, "2")]
     [InlineData(true, "SNAPSHOT_LOST")]
     public async Task A_readers_snapshot_goes_on_with_the_next_writer_unless_another_has_committed(bool anotherCommits, string expected)

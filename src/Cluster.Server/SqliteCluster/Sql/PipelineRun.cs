@@ -30,6 +30,9 @@ internal sealed class PipelineRun(
 
     public HranaSession Session => session;
 
+    /// <summary>The receipt of a resting baton that works once.</summary>
+    public Guid? Baton { get; init; }
+
     /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
     public uint? State { get; private set; }
 
@@ -59,7 +62,7 @@ internal sealed class PipelineRun(
     public bool MayCommit()
     {
         if (stream.IsReadOnlyTransaction) return false;
-        if (!MayHaveCommitted) writer.Sql.BeginCommits(id);
+        if (!MayHaveCommitted) writer.Sql.BeginCommits(id, Baton);
         return MayHaveCommitted = _isCommitting = true;
     }
 

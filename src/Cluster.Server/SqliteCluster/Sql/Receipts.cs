@@ -73,16 +73,16 @@ internal sealed class Receipts
     }
 
     /// <summary>Null if the note does not name the call. One of a later version may name any.</summary>
-    public static Receipt? Find(byte[] note, Guid call)
+    public static Receipt? Find(byte[] note, Guid call) => note is [Version, ..]
+        ? Read(note).Cast<Receipt?>().FirstOrDefault(receipt => receipt!.Value.Call == call)
+        : new Receipt(call, default);
+
+    /// <summary>None for a note of a later version.</summary>
+    public static IEnumerable<Receipt> Read(byte[] note)
     {
-        if (note is not [Version, ..]) return new Receipt(call, default);
+        if (note is not [Version, ..]) yield break;
         using var from = new BinaryReader(new BrotliStream(new MemoryStream(note, 1, note.Length - 1), CompressionMode.Decompress));
         while (from.ReadBytes(IdBytes) is [_, ..] id)
-        {
-            byte[] reply = from.ReadBytes(from.ReadUInt16());
-            if (new Guid(id, bigEndian: true) == call) return new Receipt(call, reply);
-        }
-
-        return null;
+            yield return new Receipt(new Guid(id, bigEndian: true), from.ReadBytes(from.ReadUInt16()));
     }
 }

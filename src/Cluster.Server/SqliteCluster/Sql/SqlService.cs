@@ -13,7 +13,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
 
     private readonly SqlLimits _limits = database.Settings.Limits;
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
-    private readonly UsedBatons _used = new();
+    private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
     private int _committing;
 
     public FileStates States => states;
@@ -32,26 +32,30 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
         var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
         var state = pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton);
-
-        // The provider shows a baton again only if its request has changed nothing.
-        long? once = pipeline is { Baton: not null, Session: null } ? state?.Id : null;
-        if (once is { } shown && !_used.TryAdd(shown)) state = null;
+        Guid? once = null;
         SqlStream? stream = null;
         PipelineRun? run = null;
         try
         {
+            // The provider shows a baton again only if its request has changed nothing.
+            if (pipeline is { Baton: not null, Session: null } && state is not null && UsedBatons.ReceiptOf(state.Id) is var shown)
+            {
+                if (await _used.TryAddAsync(shown, ended.Token).ConfigureAwait(false)) once = shown;
+                else state = null;
+            }
+
             stream = state is not null
                 ? await _streams.OpenAsync(call.User, state, ended.Token).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
             await SqlThreads.Enter();
-            run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token);
+            run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token) { Baton = once };
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
                 pipeline.Requests, outcomes, call.IsCursor, results);
             var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
-            if (reply is not null) writer.Receipts.Finish(call.Id, reply.Gaps is [] ? reply.Json : default);
+            if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
             if (reply is null || run.Session.Holds) reply = Reply(txid);
             if (!stream.IsClosed) _streams.Park(baton!, stream);
@@ -70,20 +74,29 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         {
             if (stream is not null)
             {
-                writer.Receipts.Finish(call.Id, reply: default);
+                Finish(reply: default);
                 stream.Dispose();
                 results.Rows.Dispose();
             }
 
             if (run is { MayHaveCommitted: true }) Interlocked.Decrement(ref _committing);
         }
+
+        void Finish(ReadOnlyMemory<byte> reply)
+        {
+            if (once is { } baton) writer.Receipts.Finish(baton, reply: default);
+            writer.Receipts.Finish(call.Id, reply);
+        }
     }
 
     /// <summary>Call before the first commit of a call.</summary>
-    public void BeginCommits(Guid call)
+    public void BeginCommits(Guid call, Guid? baton)
     {
         Interlocked.Increment(ref _committing);
         writer.Receipts.Begin(call);
+
+        // In this order, or a call that is made again because no sync names it could find its baton used.
+        if (baton is { } used) writer.Receipts.Begin(used);
     }
 
     /// <inheritdoc cref="SqlStreams.RetireConnections"/>

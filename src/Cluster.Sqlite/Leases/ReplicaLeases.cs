@@ -8,6 +8,7 @@ namespace Cluster.Sqlite;
 /// <summary>
 /// The lease in a replica's <c>lock.json</c>. Every change is conditional on the version that was read, so a generation has one owner.
 /// A release stores an expired lease instead of deleting it, so generations never repeat. After a crash the lease expires.
+/// Its date is by the holder's clock. So it is taken only if it has also stayed unchanged for the duration, measured on a single clock.
 /// </summary>
 /// <param name="owner">Null: the machine's name and the process id.</param>
 /// <param name="duration">Of a lease and of each renewal. Null: 30 seconds.</param>
@@ -19,12 +20,13 @@ public sealed class ReplicaLeases(IReplicaStore store, string? owner = null, Tim
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly string _name = (store as ObjectReplicaStore)?.Prefix + "lock.json";
+    private volatile Sighting? _seen;
 
     /// <exception cref="ReplicaLeaseException">An unexpired lease exists, even one with the same owner.</exception>
     public async Task<ReplicaLease> AcquireAsync(CancellationToken cancellation = default)
     {
         var holder = await ReadAsync(cancellation).ConfigureAwait(false);
-        if (holder is null || holder.ExpiresAt <= _time.GetUtcNow())
+        if (holder is null || await HasEndedAsync(holder, cancellation).ConfigureAwait(false))
         {
             var next = new ReplicaLease((holder?.Generation ?? 0) + 1, _time.GetUtcNow() + _duration, _owner, "");
             if (await TryWriteAsync(next, holder?.Tag, cancellation).ConfigureAwait(false) is { } acquired)
@@ -45,6 +47,22 @@ public sealed class ReplicaLeases(IReplicaStore store, string? owner = null, Tim
 
     private static string Describe(ReplicaLease? holder) =>
         holder is null ? "lock.json has been deleted" : $"{holder.Owner} holds it until {holder.ExpiresAt:u}";
+
+    private async Task<bool> HasEndedAsync(ReplicaLease lease, CancellationToken cancellation)
+    {
+        var seen = _seen = _seen is { } last && last.Tag == lease.Tag ? last : new(lease.Tag, _time.GetTimestamp());
+        if (lease.ExpiresAt == DateTimeOffset.UnixEpoch) return true;
+        if (lease.ExpiresAt > _time.GetUtcNow()) return false;
+        if (_time.GetElapsedTime(seen.At) >= _duration) return true;
+
+        // The store's clock spares a new process that wait. It shows only in the times of objects, which may have whole seconds.
+        var objects = await ConnectAsync(cancellation).ConfigureAwait(false);
+        string probe = _name + ".clock";
+        await objects.PutAsync(probe, ObjectContent.FromBytes("\n"u8.ToArray()), PutCondition.None, cancellation).ConfigureAwait(false);
+        var listed = await objects.ListAsync(_name, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
+        var age = listed.Find(item => item.Name == probe)?.Modified - listed.Find(item => item.Name == _name)?.Modified;
+        return age >= _duration + TimeSpan.FromSeconds(1);
+    }
 
     private async Task<ReplicaLease> UpdateAsync(ReplicaLease lease, CancellationToken cancellation)
     {
@@ -101,4 +119,7 @@ public sealed class ReplicaLeases(IReplicaStore store, string? owner = null, Tim
             ? objects
             : throw new ObjectStoreException(ObjectStoreProblem.Unsupported, "lease", store.Address, "the store has no conditional writes");
     }
+
+    /// <param name="At">The timestamp at which this process first read that version.</param>
+    private sealed record Sighting(string Tag, long At);
 }

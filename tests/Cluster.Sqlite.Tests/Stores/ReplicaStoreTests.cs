@@ -80,11 +80,32 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     }
 
     [Fact]
+    public async Task A_clock_that_is_ahead_takes_a_lease_only_after_it_has_gone_unrenewed_for_its_duration()
+    {
+        var (hour, time, ahead) = (TimeSpan.FromHours(1), new ManualTimeProvider(), new ManualTimeProvider());
+        ReplicaLeases holder = new(_replica.Store, "a:1", hour, time), rival = new(_replica.Store, "b:2", hour, ahead);
+        ahead.Leap(24 * hour);
+        var lease = await holder.AcquireAsync();
+        for (int renewal = 0; renewal < 3; renewal++)
+        {
+            await Assert.ThrowsAsync<ReplicaLeaseException>(() => rival.AcquireAsync());
+            time.Advance(hour / 2);
+            ahead.Advance(hour / 2);
+            lease = await holder.RenewAsync(lease);
+        }
+
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => rival.AcquireAsync());
+        ahead.Advance(hour);
+        Assert.Equal(2, (await rival.AcquireAsync()).Generation);
+    }
+
+    [Fact]
     public async Task A_lease_has_the_JSON_of_Litestream()
     {
         var path = Path.Combine(Directory.CreateDirectory(_replica.Store.Address).FullName, "lock.json");
         var leases = new ReplicaLeases(_replica.Store, "b:2", time: new ManualTimeProvider(Fixtures.Time("2026-01-01T00:00:00Z")));
         File.WriteAllText(path, """{"generation":6,"expires_at":"2026-01-01T00:59:59.123456789+01:00","owner":"a:1"}""");
+        File.SetLastWriteTimeUtc(path, DateTime.UnixEpoch.AddYears(30));
         await leases.AcquireAsync();
         Assert.Equal("""{"generation":7,"expires_at":"2026-01-01T00:00:30Z","owner":"b:2"}""", File.ReadAllText(path));
         File.WriteAllText(path, "[]");
@@ -138,6 +159,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
 
         // The result of the last renewal was dropped, as if its reply had been lost.
         first = await rivals[0].RenewAsync(first);
+        await Assert.ThrowsAsync<ReplicaLeaseException>(() => rivals[1].AcquireAsync());
         time.Advance(TimeSpan.FromSeconds(30));
         var second = await RaceAsync();
         await Assert.ThrowsAsync<ReplicaLeaseException>(() => rivals[0].RenewAsync(first));

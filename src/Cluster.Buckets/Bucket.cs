@@ -24,6 +24,7 @@ public sealed partial class Bucket : IDisposable
         options.Validate();
         var files = options.Files ?? Platform.Files;
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
+        (ExpiryClock = options.ExpiryClock ?? new(options.Time)).Read();
         _expiry = new ExpiryTimer(this, options);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
         _options = options;
@@ -53,6 +54,8 @@ public sealed partial class Bucket : IDisposable
     /// <summary>That of the options, or else the one that the file tells.</summary>
     public BucketMapping Mapping => Types.Mapping.Version;
 
+    internal ExpiryClock ExpiryClock { get; }
+
     internal bool HasExpiry => ReadCatalog().HasExpiry;
 
     internal bool HasExpired
@@ -61,7 +64,7 @@ public sealed partial class Bucket : IDisposable
         {
             using var snapshot = _pager.OpenSnapshot();
             var catalog = CatalogOf(snapshot);
-            return catalog.ExpiredAt(_options.Time.GetUtcNow()).Any(query =>
+            return catalog.ExpiredAt(ExpiryClock.Read()).Any(query =>
             {
                 using var expired = new QueryCursor(snapshot, catalog, new CompiledQuery(query));
                 return expired.MoveNext();

@@ -68,7 +68,10 @@ public sealed record BucketOptions
     /// <summary>Whether deltas may copy bytes within a page, which release 0.2.0 cannot read.</summary>
     internal Func<bool>? AllowsCopies { get; init; }
 
-    internal TimeProvider Time { get; init; } = TimeProvider.System;
+    internal TimeProvider Time { get; init; } = Storage.Time.BootClock.Instance ?? TimeProvider.System;
+
+    /// <summary>A node has one for all copies, which it opens and closes. Null: the bucket has its own.</summary>
+    internal ExpiryClock? ExpiryClock { get; init; }
 
     /// <summary>Gets the batches of each transaction before it commits. An exception rolls the transaction back.</summary>
     internal Action<IEnumerable<ReplicationBatch>>? CommitLog { get; init; }

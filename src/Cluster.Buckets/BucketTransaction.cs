@@ -106,7 +106,7 @@ public sealed class BucketTransaction : IDisposable
             : writer.SetExpiry(field, after?.Ticks / TimeSpan.TicksPerSecond));
 
     /// <summary>Deletes expired documents now, without waiting for the timer. Returns their number.</summary>
-    public long DeleteExpired(long limit = long.MaxValue) => Write(writer => writer.Catalog.ExpiredAt(writer.Now)
+    public long DeleteExpired(long limit = long.MaxValue) => Write(writer => writer.Catalog.ExpiredAt(_bucket.ExpiryClock.Read())
         .Aggregate(0L, (deleted, query) => deleted + writer.Rewrite(new(query with { Limit = limit - deleted }), _ => null)));
 
     /// <summary>Returns whether the index existed.</summary>

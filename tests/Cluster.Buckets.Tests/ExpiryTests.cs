@@ -78,11 +78,35 @@ public class ExpiryTests : BucketTest
         Fails(BucketError.ReadOnly, () => replica.SetExpiry("at", 2 * Hour));
     }
 
+    [Fact]
+    public void A_clock_that_leaps_ahead_expires_nothing_early_unless_it_stays_there_for_a_day()
+    {
+        var clock = new SteppedClock();
+        var bucket = Open(options: Manual with { Time = clock });
+        bucket.InsertMany(((int[])[1, 30, 100]).Select(hours => Doc(hours).Add("at", clock.GetUtcNow().UtcDateTime + hours * Hour)));
+        bucket.SetExpiry("at", TimeSpan.Zero);
+        clock.Leap(1000 * Hour);
+        Assert.Equal((0, 3), (bucket.DeleteExpired(), bucket.Count()));
+        clock.Step(23 * Hour);
+        Assert.Equal([30, 100], bucket.Distinct("_id"));
+        clock.Leap(-1000 * Hour);
+        clock.Step(8 * Hour);
+        clock.Leap(1000 * Hour);
+        Assert.Equal([100], bucket.Distinct("_id"));
+        clock.Step(24 * Hour);
+        Assert.Equal(0, bucket.Count());
+    }
+
     /// <summary>Its timer fires once per step, on the test's thread.</summary>
     private sealed class SteppedClock : TimeProvider
     {
         private DateTimeOffset _now = DateTimeOffset.UnixEpoch.AddYears(60);
+        private long _steady;
         private TimerCallback? _tick;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _steady;
 
         public override DateTimeOffset GetUtcNow() => _now;
 
@@ -90,6 +114,12 @@ public class ExpiryTests : BucketTest
             base.CreateTimer(_tick = callback, state, Timeout.InfiniteTimeSpan, period);
 
         public void Step(TimeSpan by)
+        {
+            _steady += by.Ticks;
+            Leap(by);
+        }
+
+        public void Leap(TimeSpan by)
         {
             _now += by;
             _tick!(null);

@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.BucketCluster;
@@ -14,6 +15,8 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
 
     /// <summary>The cluster's time of day, so that one wrong clock expires nothing.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    public ExpiryClock? ExpiryClock { get; init; }
 
     /// <summary>Whether every node reads the second version of index keys, and deltas with copies.</summary>
     public Func<bool> AllowsNewFormats { get; init; } = () => true;

@@ -138,6 +138,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
             NewIndexes = () => context.AllowsNewFormats() ? KeyVersion.Second : KeyVersion.First,
             AllowsCopies = context.AllowsNewFormats, ChangeBytes = context.ChangeBytes, Time = context.Time,
+            ExpiryClock = context.ExpiryClock,
             // The most copies that may be open then take a sixteenth of the memory.
             CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 4096, 1 << 20, 8 << 20),
         };

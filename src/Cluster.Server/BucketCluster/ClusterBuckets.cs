@@ -40,6 +40,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly BucketSettings _settings;
     private readonly TimeProvider _time;
+    private readonly ExpiryClock _expiryClock;
     private readonly RespServices _resp;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
@@ -48,6 +49,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, TimeProvider time, ILoggerFactory logs)
     {
         (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
+        _expiryClock = new(time);
         _open = new OpenBuckets((int)Math.Clamp(Platform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create);
         Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
@@ -159,6 +161,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
         AllowsNewFormats = () => _resp.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
+        ExpiryClock = _expiryClock,
         ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
             Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
     });

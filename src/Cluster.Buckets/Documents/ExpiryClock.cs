@@ -1,0 +1,28 @@
+namespace Cluster.Buckets;
+
+/// <summary>
+/// The time by which documents expire: the time of day, but after a leap forward the steady clock for a day. So a wrong clock that is set
+/// right within that day deletes nothing early. The leap counts in the end, because it may be the correction of a clock that was behind.
+/// Thread-safe.
+/// </summary>
+internal sealed class ExpiryClock(TimeProvider time)
+{
+    private static readonly TimeSpan LeapMin = TimeSpan.FromSeconds(2), Doubt = TimeSpan.FromDays(1);
+
+    private readonly Lock _gate = new();
+    private (DateTimeOffset Time, long At)? _trusted;
+    private long? _aheadSince;
+
+    /// <summary>The first reading is trusted.</summary>
+    public DateTimeOffset Read()
+    {
+        lock (_gate)
+        {
+            var (now, at) = (time.GetUtcNow(), time.GetTimestamp());
+            var steady = _trusted is { } last ? last.Time + time.GetElapsedTime(last.At, at) : now;
+            if (now - steady > LeapMin && time.GetElapsedTime(_aheadSince ??= at, at) < Doubt) return steady;
+            (_trusted, _aheadSince) = ((now, at), null);
+            return now;
+        }
+    }
+}

@@ -145,6 +145,7 @@ public sealed partial class Bucket : IDisposable
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         _expiry.Dispose();
         using (_pager)
+        using (_source)
         using (var sender = _sender)
         {
             NotifyWatchers();

@@ -66,6 +66,30 @@ public class CursorReplicationTests : BucketTest
     }
 
     [Fact]
+    public void Transfers_end_although_each_write_changes_more_than_a_batch()
+    {
+        var primary = Open();
+        Bucket[] replicas = [.. Enumerable.Range(0, 6).Select(i => Open($"replica{i}"))];
+        primary.InsertMany(Docs(0, 20, 3000));
+        var states = new Dictionary<long, string>();
+        for (int round = 0; Array.Exists(replicas, replica => replica.Status.Sequence == 0); round++)
+        {
+            Assert.InRange(round, 0, 60);
+            primary.Update(new BsonDocument(), new { n = 100 + round });
+            states[primary.Status.Sequence] = string.Concat(primary.Find<string>());
+            foreach (var replica in replicas.Take(round + 1).Where(replica => replica.Status.Sequence == 0))
+                Apply(replica, primary.ReadReplicationBatch(replica.ReplicationCursor, 30_000)!);
+        }
+
+        foreach (var replica in replicas)
+        {
+            Assert.Equal(states[replica.Status.Sequence], string.Concat(replica.Find<string>()));
+            CatchUp(primary, replica);
+            AssertSamePages(primary, replica);
+        }
+    }
+
+    [Fact]
     public void A_cursor_survives_text_and_JSON()
     {
         var cursor = new ReplicationCursor(long.MaxValue, 3, 2, 1);

@@ -10,7 +10,8 @@ namespace Cluster.Buckets;
 /// </summary>
 /// <param name="inTurn">Runs its argument on the bucket, and may block. It may run it again after a failure that committed nothing.</param>
 /// <param name="patience">How long a write waits to begin.</param>
-internal sealed class WriteQueue(Action<Action<Bucket>> inTurn, TimeSpan patience)
+/// <param name="firstPatience">The same for a write that finds no other. Null leaves the limit to the turn.</param>
+internal sealed class WriteQueue(Action<Action<Bucket>> inTurn, TimeSpan patience, TimeSpan? firstPatience = null)
 {
     private readonly Lock _gate = new();
     private readonly LinkedList<Waiter> _waiting = [];
@@ -26,7 +27,7 @@ internal sealed class WriteQueue(Action<Action<Bucket>> inTurn, TimeSpan patienc
         lock (_gate) (place, wasDraining, _isDraining) = (_waiting.AddLast(new Waiter(write, ++_lastTicket)), _isDraining, true);
         if (!wasDraining) _ = WorkerPool.Shared.RunAsync(Drain);
         Task done = place.Value.Task;
-        var limit = wasDraining ? patience : Timeout.InfiniteTimeSpan; // The first waits only for the turn, which has its own limit.
+        var limit = wasDraining ? patience : firstPatience ?? Timeout.InfiniteTimeSpan;
         await done.WaitAsync(limit, write.Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (done.IsCompleted || !TryWithdraw(place)) return await place.Value.Task.ConfigureAwait(false);
         write.Cancellation.ThrowIfCancellationRequested();
@@ -43,14 +44,15 @@ internal sealed class WriteQueue(Action<Action<Bucket>> inTurn, TimeSpan patienc
         }
     }
 
+    /// <summary>The first turn is taken even if its write has left, because the next write needs what the turn prepares.</summary>
     private void Drain()
     {
-        while (true)
+        for (bool isFirst = true; ; isFirst = false)
         {
             long last;
             lock (_gate)
             {
-                (_isDraining, last) = (_waiting.Count > 0, _lastTicket); // I2
+                (_isDraining, last) = (isFirst || _waiting.Count > 0, _lastTicket); // I2
                 if (!_isDraining) return;
             }
 

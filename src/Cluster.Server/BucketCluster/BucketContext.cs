@@ -11,6 +11,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>Transactions below this size are not replaced by a snapshot.</summary>
     public long SnapshotAfterBytes { get; init; } = 16 << 20;
 
+    /// <summary>How long the request that makes the copy catch up waits for that. The work goes on without it.</summary>
+    public TimeSpan CatchUpTimeout { get; init; } = Timeout + TimeSpan.FromMinutes(1);
+
     public long ChangeBytes { get; init; } = 4 << 20;
 
     /// <summary>The cluster's time of day, so that one wrong clock expires nothing.</summary>

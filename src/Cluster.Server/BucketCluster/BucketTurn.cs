@@ -35,14 +35,21 @@ internal sealed class BucketTurn(TimeSpan timeout, CancellationToken stop)
     public Task? TryStart(Action work) => _free.Wait(0, CancellationToken.None) ? StartAsync(work) : null;
 
     /// <summary>Returns what <paramref name="find"/> finds as soon as any holder has made it, or makes it in a free turn.</summary>
-    public async ValueTask<T> FindOrMakeAsync<T>(Func<T?> find, Func<T> make)
+    /// <param name="patience">How long to wait for the making, which then goes on alone.</param>
+    public async ValueTask<T> FindOrMakeAsync<T>(Func<T?> find, Func<T> make, TimeSpan patience)
         where T : class
     {
         for (long start = Environment.TickCount64; ;)
         {
             var progress = Volatile.Read(ref _progress).Task;
             var found = find();
-            if (found is null && TryStart(() => found = find() ?? make()) is { } making) await making.ConfigureAwait(false);
+            if (found is null && TryStart(() => found = find() ?? make()) is { } making)
+            {
+                await making.WaitAsync(patience, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!making.IsCompleted) throw Busy();
+                await making.ConfigureAwait(false);
+            }
+
             if (found is not null) return found;
             var left = timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
             if (left <= TimeSpan.Zero || stop.IsCancellationRequested) throw Busy();

@@ -32,7 +32,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         (_context, _copy, _following) = (context, new BucketCopy(context, Append), new RepeatedStep("catching up", context.Logger));
         _turn = new BucketTurn(context.Timeout, context.Stop);
-        _writes = new WriteQueue(commit => _turn.Run(() => Write(commit)), context.Timeout);
+        _writes = new WriteQueue(commit => _turn.Run(() => Write(commit)), context.Timeout, context.CatchUpTimeout);
     }
 
     public bool IsOpen => _copy.IsOpen;
@@ -56,7 +56,8 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         for (bool isFirst = true; ; isFirst = false)
         {
-            var bucket = await _turn.FindOrMakeAsync(() => _copy.At(head, local), () => _copy.Reach(head, local)).ConfigureAwait(false);
+            var bucket = await _turn.FindOrMakeAsync(() => _copy.At(head, local), () => _copy.Reach(head, local), _context.CatchUpTimeout)
+                .ConfigureAwait(false);
             try
             {
                 return bucket.Sequence > 0

@@ -50,7 +50,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     {
         (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
-        _open = new OpenBuckets((int)Math.Clamp(Platform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create);
+        _open = new OpenBuckets((int)Math.Clamp(Platform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, resp.WriteTimeout);
         Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
         Expiry = new BucketExpiry(this, resp.NodeId, _stop.Token);

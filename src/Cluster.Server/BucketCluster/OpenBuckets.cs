@@ -8,7 +8,8 @@ namespace Cluster.Node.BucketCluster;
 ///   I1 a bucket is not closed while a request uses it;
 ///   I2 a bucket keeps its place until it is closed, so two objects never share a folder.
 /// </summary>
-internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> create)
+/// <param name="patience">How long a request waits for a bucket to close, which first finishes its work.</param>
+internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> create, TimeSpan patience)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Entry> _entries = [];
@@ -25,7 +26,13 @@ internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> crea
     public async Task UseAsync(string name, Func<ClusterBucket, Task> use, CancellationToken cancellation)
     {
         Entry? entry;
-        while ((entry = TryEnter(name, out var room)) is null) await room.WaitAsync(cancellation).ConfigureAwait(false);
+        while ((entry = TryEnter(name, out var room)) is null)
+        {
+            await room.WaitAsync(patience, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!room.IsCompleted) throw new PageLogException(PageLogProblem.Unavailable, "this node is still closing a bucket's copy");
+            await room.ConfigureAwait(false);
+        }
+
         try
         {
             await use(entry.Bucket).ConfigureAwait(false);

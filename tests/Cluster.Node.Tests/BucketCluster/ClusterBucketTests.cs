@@ -263,7 +263,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     [Fact]
     public async Task At_the_limit_an_unused_copy_is_closed_and_a_used_one_never()
     {
-        var open = new OpenBuckets(2, Node);
+        var open = new OpenBuckets(2, Node, Patience);
         await open.UseAsync("a", async a =>
         {
             await InsertAsync(a, 1);
@@ -275,6 +275,26 @@ public sealed class ClusterBucketTests : IAsyncLifetime
             Assert.Equal("1 2 3 4", await IdsAsync(a));
         }, default);
         await open.CloseAllAsync();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Requests_stop_waiting_for_a_copy_that_catches_up_and_the_copy_goes_on(bool writes)
+    {
+        await using (var a = Node("a")) await InsertAsync(a, 1, bytes: 50_000);
+        TaskCompletionSource reached = new(TaskCreationOptions.RunContinuationsAsynchronously), resume = new();
+        _keys.OnRead = bytes => bytes >= 50_000 && reached.TrySetResult() ? resume.Task : Task.CompletedTask;
+        var context = new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, "b"), Patience, NullLogger.Instance, default);
+        var open = new OpenBuckets(1, _ => new(context with { CatchUpTimeout = TimeSpan.FromMilliseconds(50) }), TimeSpan.Zero);
+        var request = open.UseAsync("b", b => writes ? InsertAsync(b, 2) : IdsAsync(b), default);
+        Assert.Contains("catching up", (await Assert.ThrowsAnyAsync<Exception>(() => request.WaitAsync(Patience))).Message);
+        await reached.Task.WaitAsync(Patience);
+        await Assert.ThrowsAsync<PageLogException>(() => open.UseAsync("other", IdsAsync, default).WaitAsync(Patience));
+        resume.SetResult();
+        await open.CloseAllAsync();
+        await using var again = Node("b");
+        Assert.Equal("1", await IdsAsync(again));
     }
 
     private ClusterBucket Node(string name) => Node(name, snapshotAfterBytes: 1 << 20);

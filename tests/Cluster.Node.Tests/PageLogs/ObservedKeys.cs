@@ -16,6 +16,9 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     /// <summary>Likewise for an exchange without changes.</summary>
     public Func<Func<Task<WatchedValue>>, Task<WatchedValue>>? OnConfirm { get; set; }
 
+    /// <summary>Runs before the result of a read is returned, with its bytes.</summary>
+    public Func<int, Task>? OnRead { get; set; }
+
     /// <summary>The bytes that each read has returned.</summary>
     public ConcurrentQueue<int> Reads { get; } = [];
 
@@ -23,6 +26,7 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     {
         var values = await _shard.GetAsync(keys, local);
         Reads.Enqueue(values.Sum(value => value?.Length ?? 0));
+        if (OnRead is { } observe) await observe(values.Sum(value => value?.Length ?? 0));
         return values;
     }
 

@@ -176,6 +176,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         {
             (_, "NOT_COMMITTED" or "STREAM_EXPIRED") or (429, _) => ClusterSqliteException.NotCommitted(cause, code == "STREAM_EXPIRED"),
             (_, "DATABASE_NOT_FOUND") => ClusterSqliteException.Missing(settings.Database),
+            (_, "DATABASE_DAMAGED") => new(cause, SQLITE_CORRUPT),
             (404, _) when response.RequestMessage!.Method == HttpMethod.Delete => ClusterSqliteException.Missing(settings.Database),
             // Even 503 proves nothing: proxies send it when a node dies under a request.
             ( >= 500, _) => Unanswered(cause, mayCommit),

@@ -21,4 +21,8 @@ public sealed class PageLogException(PageLogProblem problem, string message) : I
 
     /// <summary>The lease was lost, and the change under way has certainly not been committed.</summary>
     internal bool HadNoEffect { get; init; }
+
+    internal static PageLogException Damaged(int shard) => new(
+        PageLogProblem.Unreadable,
+        $"a stored page is damaged, and no replica of shard {shard} has it intact; start all nodes, or restore from the archive");
 }

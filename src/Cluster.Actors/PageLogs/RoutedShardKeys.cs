@@ -14,7 +14,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
     {
         batch.ReadOnly = local;
         foreach (byte[] key in keys) batch.Add(CommandKind.Get, key);
-    }).ConfigureAwait(false)).Replies;
+    }, isRead: true).ConfigureAwait(false)).Replies;
 
     public Task SetAsync(byte[] key, byte[] value) => SubmitAsync((batch, _) => batch.Add(CommandKind.Set, key, value));
 
@@ -42,12 +42,15 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         commands.Release();
     }
 
-    private static byte[]?[] RepliesOf(CommandBatch batch, int shard)
+    private static byte[]?[] RepliesOf(CommandBatch batch, int shard, bool isRead)
     {
         var replies = new byte[]?[batch.Count];
         for (int i = 0; i < replies.Length; i++)
         {
             var kind = batch.ReplyTo(i).Kind;
+            // A transaction's outcome stays in doubt, so only a plain read ends for good.
+            if (kind == ReplyKind.Error && isRead && batch.ReplyBytes(i).SequenceEqual(ShardErrors.Damaged))
+                throw PageLogException.Damaged(shard);
             if (kind == ReplyKind.Error) throw Unavailable(shard, Encoding.UTF8.GetString(batch.ReplyBytes(i)));
             if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();
         }
@@ -58,7 +61,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
     private static PageLogException Unavailable(int shard, string cause) => new(PageLogProblem.Unavailable, $"shard {shard}: {cause}");
 
     /// <summary>Repeats the batch if the slot has moved meanwhile. Also returns the first reply of the first attempt.</summary>
-    private async Task<(byte[]?[] Replies, ReplyKind First)> SubmitAsync(Action<CommandBatch, bool> fill)
+    private async Task<(byte[]?[] Replies, ReplyKind First)> SubmitAsync(Action<CommandBatch, bool> fill, bool isRead = false)
     {
         for (ReplyKind? first = null; ;)
         {
@@ -70,7 +73,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
                 if (!router.QueueOf(shard).Submit(batch)) throw Unavailable(shard, "its queue is full, or it is not running");
                 await call.Task.ConfigureAwait(false);
                 first ??= batch.ReplyTo(0).Kind;
-                if (router.Map.ShardOf(0, slot) == shard) return (RepliesOf(batch, shard), first.Value);
+                if (router.Map.ShardOf(0, slot) == shard) return (RepliesOf(batch, shard, isRead), first.Value);
             }
             finally
             {

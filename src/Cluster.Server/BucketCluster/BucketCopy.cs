@@ -16,6 +16,10 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     private const int AttemptsMax = 3;
 
     private volatile Opened? _opened;
+    private volatile string? _loss;
+
+    /// <summary>Why the log cannot be read, until the copy has caught up or is discarded.</summary>
+    public string? Loss => _loss;
 
     public bool IsOpen => _opened is not null;
 
@@ -55,7 +59,14 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         {
             try
             {
-                return Follow(local ? context.Log.Local : context.Log, local);
+                var bucket = Follow(local ? context.Log.Local : context.Log, local);
+                _loss = null;
+                return bucket;
+            }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.Unreadable)
+            {
+                if (Interlocked.Exchange(ref _loss, e.Message) is null) context.Logger.LogError("Cannot catch up: {Problem}", e.Message);
+                throw new PageLogException(e.Problem, $"{context.Log.Name}: {e.Message}");
             }
             catch (PageLogException e) when (e.Problem == PageLogProblem.NotFound && attempt < AttemptsMax)
             {
@@ -78,6 +89,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     public void Discard()
     {
         Dispose();
+        _loss = null;
         if (Directory.Exists(context.Folder)) Directory.Delete(context.Folder, recursive: true);
     }
 

@@ -86,6 +86,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
             BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
             _ => Status503ServiceUnavailable,
         }, error),
+        PageLogException { Problem: PageLogProblem.Unreadable } => (Status422UnprocessableEntity, BucketError.Corrupt),
         UnknownOutcomeException => (Status504GatewayTimeout, BucketError.UnknownOutcome),
         IOException or StorageException or UnauthorizedAccessException or OperationCanceledException or ObjectDisposedException =>
             (Status503ServiceUnavailable, BucketError.Unavailable),

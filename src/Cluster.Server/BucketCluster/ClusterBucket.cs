@@ -37,10 +37,10 @@ internal sealed class ClusterBucket : IAsyncDisposable
 
     public bool IsOpen => _copy.IsOpen;
 
-    public string? Problem => IsOpen ? _following.Problem ?? _lease?.Problem : null;
+    public string? Problem => IsOpen ? _copy.Loss ?? _following.Problem ?? _lease?.Problem : null;
 
-    /// <summary>Closing it now would wait for work, or abandon a snapshot.</summary>
-    public bool IsBusy => _turn.IsTaken || _lease?.IsCompacting == true;
+    /// <summary>Closing it now would wait for work, abandon a snapshot, or end the alarm for a lost page.</summary>
+    public bool IsBusy => _turn.IsTaken || _lease?.IsCompacting == true || _copy.Loss is not null;
 
     /// <summary>The last one that <see cref="TendAsync"/> has seen.</summary>
     public PageLogHead Head { get; private set; } = PageLogHead.Empty;
@@ -178,7 +178,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
                 EndLease();
                 throw new UnknownOutcomeException(e);
             }
-            catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
+            catch (PageLogException e) when (e.Problem is PageLogProblem.LeaseLost or PageLogProblem.Unreadable)
             {
                 EndLease();
                 throw;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
@@ -37,6 +38,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
     private readonly OpenBuckets _open;
+
+    /// <summary>Why a bucket's head cannot be read. It shares its record with the last pages, so damage often takes both.</summary>
+    private readonly ConcurrentDictionary<string, string> _lostHeads = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly BucketSettings _settings;
     private readonly TimeProvider _time;
@@ -67,7 +71,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     public BodyBudget Bodies { get; } = new(MemoryBudget.OfProcess);
 
-    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(
+    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(_lostHeads.Values).Concat(
         from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}");
 
     private ShardRouter Router => _resp.Backend!.Router;
@@ -91,8 +95,19 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     public ShardCell ShardOf(string name) => _resp.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
 
-    public Task<PageLogHead> ReadHeadAsync(string name, bool local = false) =>
-        (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token);
+    public async Task<PageLogHead> ReadHeadAsync(string name, bool local = false)
+    {
+        try
+        {
+            var head = await (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token).ConfigureAwait(false);
+            if (_lostHeads.ContainsKey(name)) _lostHeads.TryRemove(name, out _);
+            return head;
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.Unreadable)
+        {
+            throw new PageLogException(e.Problem, _lostHeads[name] = $"bucket {name}: {e.Message}");
+        }
+    }
 
     /// <summary>Removes the copy of a bucket that was deleted while this node did not follow it.</summary>
     public Task DiscardDeletedAsync(string name, PageLogHead head) =>
@@ -176,6 +191,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             _open.CloseIdle(CloseAfterMillis);
             foreach (var (name, task) in running)
                 if (task.IsCompleted) running.Remove(name);
+            foreach (var (name, _) in _lostHeads)
+                if (tick % TicksPerQuietPoll == 0 && !running.ContainsKey(name)) running[name] = TendAsync(name, bucket: null);
             foreach (var (name, bucket, idle) in _open.All)
             {
                 if (bucket.IsOpen && !running.ContainsKey(name) && (idle < QuietAfterMillis || tick % TicksPerQuietPoll == 0))
@@ -223,11 +240,12 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         }
     }
 
-    private async Task TendAsync(string name, ClusterBucket bucket)
+    private async Task TendAsync(string name, ClusterBucket? bucket)
     {
         try
         {
-            await bucket.TendAsync(await ReadHeadAsync(name, local: true).ConfigureAwait(false)).ConfigureAwait(false);
+            var head = await ReadHeadAsync(name, local: true).ConfigureAwait(false);
+            if (bucket is not null) await bucket.TendAsync(head).ConfigureAwait(false);
         }
         catch (Exception e) when (e is PageLogException or OperationCanceledException)
         {

@@ -45,6 +45,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly LocalHead _head;
     private readonly FormerWriterFiles _former;
     private volatile DatabaseWriter? _writer;
+    private volatile string? _loss;
     private DatabaseFollower? _standby;
 
     /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
@@ -96,6 +97,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             : $"no writer is reachable; shard {Shard} needs a leader"
                 + (Id.Length > 0 ? "" : " that lists the database in cluster.sqlite.databases"));
 
+    /// <summary>Set while this node cannot read the log, and no other has had a file with which to become the writer.</summary>
+    public string? Loss => Head.Holder == Guid.Empty ? _loss : null;
+
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
@@ -142,12 +146,15 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             if (!goesFirst) FreeUnservedLease();
             if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return;
             _standby.Follow(head, _stop.Token);
-            _standbyUpdatedAt = Stopwatch.GetTimestamp();
+            (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
             if (goesFirst || head.Holder == Guid.Empty) TakeOver();
         }
         catch (Exception e) when (e is not (PageLogException or OperationCanceledException))
         {
             FreeUnservedLease(); // I3
+            bool isAbandoned = IsLeftFree(_head.Current) && Stopwatch.GetElapsedTime(_vacancy.At) >= 3 * _node.VacancyTimeout;
+            var cause = e.GetBaseException();
+            _loss = isAbandoned && cause is PageLogException { Problem: PageLogProblem.Unreadable } ? cause.Message : null;
             throw;
         }
     }

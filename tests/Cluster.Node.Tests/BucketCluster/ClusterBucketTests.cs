@@ -297,6 +297,21 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         Assert.Equal("1", await IdsAsync(again));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_page_that_no_replica_has_is_a_definite_error_and_an_alarm_until_it_is_repaired(bool writes)
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1, bytes: 50_000);
+        _keys.OnRead = bytes => bytes >= 50_000 ? throw PageLogException.Damaged(0) : Task.CompletedTask;
+        var error = await Assert.ThrowsAsync<PageLogException>(() => writes ? InsertAsync(b, 2) : IdsAsync(b));
+        Assert.Equal((PageLogProblem.Unreadable, $"bucket/b: {b.Problem}", true), (error.Problem, error.Message, b.IsBusy));
+        _keys.OnRead = null;
+        while (b.Problem is not null) await b.TendAsync(await HeadAsync());
+        Assert.Equal("1", await IdsAsync(b));
+    }
+
     private ClusterBucket Node(string name) => Node(name, snapshotAfterBytes: 1 << 20);
 
     private ClusterBucket Node(string name, long snapshotAfterBytes) => new(

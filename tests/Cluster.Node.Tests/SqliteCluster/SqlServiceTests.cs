@@ -210,6 +210,27 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_page_that_no_replica_has_is_a_definite_error_and_an_alarm_until_it_is_repaired()
+    {
+        await StartAsync(Patient);
+        await RunAsync("INSERT INTO t VALUES(randomblob(50000))");
+        var keys = new ObservedKeys(_shards.Backend.Router)
+        {
+            OnRead = bytes => bytes >= 50_000 ? throw PageLogException.Damaged(0) : Task.CompletedTask,
+        };
+        await Interlocked.Exchange(ref _node, null)!.DisposeAsync();
+        await using var next = new TestDatabase(new PageLog(keys, Log.Name), vacancyTimeout: TimeSpan.Zero);
+        next.Lead();
+        await next.UntilAsync(() => next.Database.Loss is not null && next.Database.Problem?.Contains("has it intact") == true);
+        var error = SqlEndpoint.NoWriter(next.Database);
+        Assert.Equal("DATABASE_DAMAGED", error.Code);
+        Assert.StartsWith("SQLite database app: a stored page is damaged", error.Message);
+        keys.OnRead = null;
+        await next.TakeOverAsync();
+        Assert.Null(next.Database.Loss);
+    }
+
+    [Fact]
     public async Task A_function_that_could_outlast_the_limit_is_refused()
     {
         const string text = "printf('%.9000000c', 'a')", part = "printf('%.900000cb', 'a')", pattern = "printf('%%%.40000cb', 'a')";

@@ -20,6 +20,9 @@ internal sealed class SqlCallException(int status, string message) : Exception(m
 {
     public const int Expired = Status409Conflict, NotCommitted = Status503ServiceUnavailable, Unknown = Status504GatewayTimeout;
 
+    /// <summary>Not a 5xx, which clients repeat or take for an unknown outcome.</summary>
+    public const int Damaged = Status422UnprocessableEntity;
+
     /// <summary>Only between nodes: the call has to go to the next lease.</summary>
     public const int NotWriter = Status421MisdirectedRequest;
 
@@ -30,6 +33,7 @@ internal sealed class SqlCallException(int status, string message) : Exception(m
         Expired => "STREAM_EXPIRED",
         NotCommitted or NotWriter => "NOT_COMMITTED",
         Unknown => "OUTCOME_UNKNOWN",
+        Damaged => "DATABASE_DAMAGED",
         Status404NotFound => "DATABASE_NOT_FOUND",
         _ => "BAD_REQUEST",
     };

@@ -135,7 +135,9 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
             ? writer.Sql.RunAsync(call, memory, _aborted)
             : throw NoWriter(database);
 
-    private static SqlCallException NoWriter(ClusterDatabase? database) => new(NotWriter, database?.Problem ?? "the writer is changing");
+    internal static SqlCallException NoWriter(ClusterDatabase? database) => database?.Loss is { } loss
+        ? new(Damaged, $"SQLite database {database.Name}: {loss}")
+        : new(NotWriter, database?.Problem ?? "the writer is changing");
 
     /// <param name="start">Takes the place of the reply's first brace.</param>
     private async Task SendAsync(string start, SqlReply reply)

@@ -6,8 +6,8 @@ namespace Cluster.Actors.Topology;
 /// <summary>A node's load and administrative state.</summary>
 /// <param name="Away">When it became unreachable, µs since 1970; 0 if it is reachable.</param>
 /// <param name="Replicas">
-/// Its actual and planned replicas, including the meta shard. If none is known, the number of leaderless shards, since it may hold any of
-/// them.
+/// Its actual and planned replicas, including the meta shard. If none is known, the number of leaderless shards that may have members
+/// outside their placement, since it may hold any of them.
 /// </param>
 /// <param name="Leaders">The serving data shards that it leads.</param>
 public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
@@ -28,11 +28,16 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
     {
         int moving = 0;
         int leaderless = 0;
+        int unknown = 0;
         var leaders = new Dictionary<Guid, int>();
         foreach (int shard in content.RunningShards)
         {
             var known = members[shard];
-            if (known.Leader is not { } leader || !isHeard(leader)) leaderless++;
+            if (known.Leader is not { } leader || !isHeard(leader))
+            {
+                leaderless++;
+                if (!members.Settled.Contains(content, shard)) unknown++;
+            }
             else
             {
                 if (content.Map.Is(shard, ShardLife.Serving)) leaders[leader] = leaders.GetValueOrDefault(leader) + 1;
@@ -44,7 +49,7 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
         {
             var mark = content.MarkOf(node.Id);
             int known = AdminRules.ReplicasOn(content, members, node.Id);
-            return new NodePlacement(node.Id, mark.Duty, mark.AwaySince, known > 0 ? known : leaderless, leaders.GetValueOrDefault(node.Id))
+            return new NodePlacement(node.Id, mark.Duty, mark.AwaySince, known > 0 ? known : unknown, leaders.GetValueOrDefault(node.Id))
             {
                 IsHeard = isHeard(node.Id),
             };

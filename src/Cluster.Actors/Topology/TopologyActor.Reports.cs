@@ -66,13 +66,14 @@ public sealed partial class TopologyActor
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
         _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
         _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory, _node.SpareDiskBytes()),
-        _node.Shards?.SlotPolicies.Summary) { Replicas = _replicas };
+        _node.Shards?.SlotPolicies.Summary) { Replicas = _replicas, Settled = _node.Members.Settled.Leaderless(_content, Hears) };
 
     private void OnReport(NodeReport report)
     {
         if (_content.Find(report.Node) is not { } node || NodeAddresses.IsElsewhere(Sender, Address.Parse(_node.AddressOf(node)))) return;
         if (!_node.Members.Admit(report, _content, _clock.Now)) return;
         if (!_node.Members.Take(report, _clock.Now, OnMembersChanged)) Sender.Tell(new NodeReportRequest(), Self);
+        _node.Members.Settled.Take(_content, report);
         ContinueRaise();
         if (report.Slots is { } slots) _node.SlotManager?.Tell(new PeerSlots(node.Id, slots, At(node, SlotManager.Name)));
         if (report.Epoch < _content.Epoch && _node.LeadsMeta && !_node.Members[ShardId.Meta].Voters.Contains(report.Node)) Push(node);

@@ -122,6 +122,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
     {
         long now = _clock.Now;
         ReviewPenalties(now);
+        _node.Members.Settled.Review(_content);
         Publish();
         SendReport(now);
         _node.IsTopologyCurrent = _freshness.IsCurrent(_content, now);
@@ -180,6 +181,7 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         bool isRaised = content.Level > _content.Level;
         _content = content;
         _node.Members.SetCount(content.ShardCount);
+        _node.Members.Settled.Review(content);
         _node.ShowClocks(content);
         _contact.Tell(new TopologyChanged(content));
         PublishPeers();

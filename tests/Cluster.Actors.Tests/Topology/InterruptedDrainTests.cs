@@ -64,6 +64,60 @@ public sealed class InterruptedDrainTests
         Assert.Null(Forget(members, Ids).Changed);
     }
 
+    /// <summary>That leader is heard for the first steps of the drain, and the reports of later steps are lost.</summary>
+    [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    public void The_last_report_of_a_lost_leader_never_shows_a_node_as_empty_that_a_shard_has(int replicas)
+    {
+        for (int lost = 0; lost < Ids.Length; lost++)
+        {
+            for (int heardSteps = 0; heardSteps < 20; heardSteps++)
+            {
+                BeginDrain(replicas);
+                var members = ReportsOf(Ids, _content.Epoch);
+                for (int step = 0; _shards.Values.Any(shard => shard.TryFind(Drained, out _)); step++, Step())
+                {
+                    Guid[] heard = [.. Ids.Where(id => id != Ids[lost] || step < heardSteps)];
+                    Report(members, heard, _content.Epoch).Settled.Review(_content);
+                    Assert.Null(Forget(members, heard).Changed);
+                    Assert.NotEqual(0, ReplicasShown(members, heard));
+                }
+            }
+        }
+    }
+
+    [Fact]
+    public void A_leaderless_shard_holds_up_no_drain_of_another_node_also_after_a_restart_of_the_meta_leader()
+    {
+        var (members, heard) = DrainBesideLeaderlessShard();
+        Assert.Equal((0, ""), (ReplicasShown(members, heard), Forget(members, heard).Error));
+
+        var restarted = ReportsOf(heard, _content.Epoch);
+        restarted.Settled.Review(_content);
+        var report = new NodeReport(heard[0], 1, _content.Epoch, 0, 2, [])
+        {
+            Settled = members.Settled.Leaderless(_content, heard.Contains),
+        };
+        restarted.Settled.Take(_content, report with { Epoch = _content.Epoch - 1 });
+        Assert.Equal(1, ReplicasShown(restarted, heard));
+        Assert.StartsWith(AdminRules.Unconfirmed, Forget(restarted, heard).Error, StringComparison.Ordinal);
+        restarted.Settled.Take(_content, report);
+        Assert.Equal((0, ""), (ReplicasShown(restarted, heard), Forget(restarted, heard).Error));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_leaderless_shard_may_have_a_node_that_was_in_its_placement_meanwhile(bool isSeen)
+    {
+        var (members, heard) = DrainBesideLeaderlessShard();
+        var placement = _content.PlacementOf(1);
+        _content = _content.WithMoves([new PlacementMove(1, placement.Add(Drained), MoveReason.Grow)])!;
+        if (isSeen) members.Settled.Review(_content);
+        _content = _content.WithMoves([new PlacementMove(1, placement, MoveReason.Shrink)])!;
+        Report(members, heard, _content.Epoch).Settled.Review(_content);
+
+        Assert.StartsWith(AdminRules.Unconfirmed, Forget(members, heard).Error, StringComparison.Ordinal);
+        Assert.Equal(1, ReplicasShown(members, heard));
+    }
+
     [Fact]
     public void Reports_of_a_rebuilt_actor_system_replace_those_of_the_earlier_one()
     {
@@ -76,6 +130,20 @@ public sealed class InterruptedDrainTests
         Assert.True(members.Take(report with { After = 0 }, 2, (_, _) => { }));
         Assert.Null(members[0].Leader);
     }
+
+    /// <summary>The only replica of shard 1 is lost before the drain.</summary>
+    private (ShardMembersMap Members, Guid[] Heard) DrainBesideLeaderlessShard()
+    {
+        BeginDrain(replicas: 1);
+        var members = ReportsOf(Ids, _content.Epoch);
+        Guid[] heard = [.. Ids.Except(_content.PlacementOf(1))];
+        do Report(members, heard, _content.Epoch).Settled.Review(_content);
+        while (Step());
+        return (members, heard);
+    }
+
+    private int ReplicasShown(ShardMembersMap members, Guid[] heard) =>
+        PlacementView.Of(_content, members, heard.Contains).Nodes.Single(n => n.Node == Drained).Replicas;
 
     private void BeginDrain(int replicas)
     {
@@ -108,9 +176,10 @@ public sealed class InterruptedDrainTests
         return false;
     }
 
-    private ShardMembersMap ReportsOf(Guid[] nodes, long epoch)
+    private ShardMembersMap ReportsOf(Guid[] nodes, long epoch) => Report(new ShardMembersMap(), nodes, epoch);
+
+    private ShardMembersMap Report(ShardMembersMap members, Guid[] nodes, long epoch)
     {
-        var members = new ShardMembersMap();
         members.SetCount(ShardCount);
         foreach (var node in nodes)
         {

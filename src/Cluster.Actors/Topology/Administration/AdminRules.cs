@@ -85,6 +85,7 @@ internal static class AdminRules
             // The placement is only the desired state. Only a shard's leader knows where its replicas are.
             foreach (int shard in content.RunningShards)
             {
+                if (members.Settled.Contains(content, shard)) continue;
                 if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)) continue;
                 return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)}. "
                     + "Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);

@@ -34,6 +34,10 @@ public sealed record NodeReport(
     [AddedField]
     internal string? Replicas { get; init; }
 
+    /// <summary>See <see cref="SettledShards.Leaderless"/>.</summary>
+    [AddedField]
+    internal ImmutableArray<int>? Settled { get; init; }
+
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 
     internal bool HearsNoOther(TopologyContent content) =>

@@ -30,6 +30,8 @@ public sealed class ShardMembersMap
     /// <summary>Incremented whenever a shard changes. Only the writer may read it.</summary>
     internal long Version { get; private set; }
 
+    internal SettledShards Settled => field ?? Interlocked.CompareExchange(ref field, new SettledShards(this), null) ?? field;
+
     /// <summary>Any thread.</summary>
     public ShardMembers this[int shard] => shard + 1 < _shards.Length ? Volatile.Read(ref _shards[shard + 1]) : ShardMembers.Unknown;
 

@@ -31,7 +31,7 @@ internal sealed record DrainCost(
             : $"No other node can take {dropped} {(dropped == 1 ? "replica" : "replicas")}. Those data shards will have {copies} of "
                 + $"{health.Replicas} copies{(spare == 0 ? ", and stop with the next failure" : "")}. Another node would prevent that.",
             margin < 0 && copies > 0 ? $"The nodes that are left cannot meet the commit policy `{health.Policy}`, so writes fail." : null,
-            health.Needed.Any(shard => shard.Leader is null) ? "No drain finishes while a shard has no leader." : null,
+            health.Needed.Any(shard => shard.Leader is null) ? "A shard has no leader, and the drain may wait for it." : null,
             .. others.Where(other => other is { Runs: false, Duty: NodeDuty.Serving })
                 .Select(other => $"{other.Name} is down, and the drain may wait for it."),
             .. full.Select(other => $"The disk or memory of {other.Name} is full, and the drain may wait for it."),

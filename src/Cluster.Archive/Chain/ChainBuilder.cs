@@ -32,7 +32,15 @@ public static class ChainBuilder
             var uploaded = branches[branch].Min(static item => (long?)item.Object.CreatedAt) ?? long.MaxValue;
             var begun = chains is null ? long.MinValue : Math.Max(uploaded, chains.Newest?.EndTime + 1 ?? 0);
             var rested = rests.Where(rest => rest.Shard == shard && rest.Branch == branch);
-            chains = BuildBranch(shard, branches[branch], ends[branch], rested) with { Branch = branch, Abandoned = chains, Begun = begun };
+
+            // A branch that is uploaded before the last stamp of the one before proves a wrong clock, but not which.
+            var soonest = uploaded < begun
+                ? Math.Min(uploaded, chains!.Times.CompleteThrough(chains.Times.CertainlyBy(uploaded).After) + 1)
+                : begun;
+            chains = BuildBranch(shard, branches[branch], ends[branch], rested) with
+            {
+                Branch = branch, Abandoned = chains, Begun = begun, PossiblyBegun = soonest,
+            };
         }
 
         return chains!;

@@ -26,6 +26,9 @@ public sealed record ShardChains(
     /// <summary>Earlier moments belong to <see cref="Abandoned"/>, even if this branch reaches back to them. µs since 1970.</summary>
     internal long Begun { get; init; } = long.MinValue;
 
+    /// <summary>Before <see cref="Begun"/> if a clock was wrong. The moments in between may belong to either branch.</summary>
+    internal long PossiblyBegun { get; init; } = long.MinValue;
+
     /// <summary>The oldest first, this one last.</summary>
     internal IEnumerable<ShardChains> Branches => (Abandoned?.Branches ?? []).Append(this);
 
@@ -63,7 +66,11 @@ public sealed record ShardChains(
     }
 
     /// <summary>The branch that was current at that moment. A later one lacks the writes that the shard has lost.</summary>
-    internal ShardChains At(long time) => time < Begun ? Abandoned!.At(time) : this;
+    /// <param name="prefersLater">Decides if a wrong clock leaves that open.</param>
+    internal ShardChains At(long time, bool prefersLater) =>
+        time < (prefersLater ? PossiblyBegun : Begun) ? Abandoned!.At(time, prefersLater) : this;
+
+    internal bool IsBranchUncertainAt(long time) => At(time, prefersLater: true).Branch != At(time, prefersLater: false).Branch;
 
     /// <summary>No key changed between that record and this moment, µs. None ever does after a seal.</summary>
     internal long CompleteThrough(Lsn last) => Seal?.Lsn <= last && last == Newest?.End ? long.MaxValue : Times.CompleteThrough(last);

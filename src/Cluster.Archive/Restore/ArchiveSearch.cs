@@ -71,10 +71,44 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
     public async Task<List<UnsearchedRecords>> RunAsync(
         int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
     {
+        var position = new Position();
+        await ContinueAsync(shard, key, found, position, cancellation).ConfigureAwait(false);
+        return position.Unsearched;
+    }
+
+    /// <summary>A live archive merges and deletes objects meanwhile. The search then goes on where it was, with a new listing.</summary>
+    /// <param name="create">Gets the newest listing.</param>
+    internal static async Task<List<UnsearchedRecords>> RunAsync(
+        RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, int shard, ReadOnlyMemory<byte>? key,
+        Action<ArchivedChange> found, CancellationToken cancellation)
+    {
+        for (var position = new Position(); ;)
+        {
+            try
+            {
+                await create(planning.Catalog).ContinueAsync(shard, key, found, position, cancellation).ConfigureAwait(false);
+                return [.. position.Unsearched.Distinct()];
+            }
+            catch (ArchiveException error) when (error.IsMissing)
+            {
+                if (!await planning.LearnAsync(error, cancellation).ConfigureAwait(false))
+                    throw;
+            }
+        }
+    }
+
+    private async Task ContinueAsync(
+        int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, Position position, CancellationToken cancellation)
+    {
+        var unsearched = position.Unsearched;
         var chains = catalog.Chains(shard);
         var end = Lsn.Max(Ends.GetValueOrDefault(shard), chains.Newest?.End ?? Lsn.None);
         if (chains.Chains.Count == 0)
-            return [new(shard, Lsn.First, end)];
+        {
+            unsearched.Add(new(shard, Lsn.First, end));
+            return;
+        }
+
         var times = chains.Times;
         var after = From <= 0 ? Lsn.None : times.CertainlyBy(From - 1).After;
 
@@ -87,15 +121,15 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             .Where(range => range.Shard == shard && range.Branch == chains.Branch)
             .SelectMany(static range => range.ExpiryOffsets).OrderBy(static change => change.Lsn).ToList();
         // An LSN of an abandoned branch would name another record in a restore.
-        List<UnsearchedRecords> unsearched = From < chains.Begun && chains.Abandoned!.Newest is { } lost
-            ? [new(shard, chains.Abandoned.Chains[0].StartMark.Lsn.Next, lost.End)]
-            : [];
-        var last = chains.Chains[0].StartMark.Lsn;
+        if (From < chains.Begun && chains.Abandoned!.Newest is { } lost)
+            unsearched.Add(new(shard, chains.Abandoned.Chains[0].StartMark.Lsn.Next, lost.End));
+        var last = position.Last ?? chains.Chains[0].StartMark.Lsn;
         foreach (var chain in chains.Chains)
         {
             SkipTo(chain.StartMark.Lsn);
             foreach (var step in chain.Steps.Where(step => step.Through > last))
             {
+                position.Last = last;
                 if (step.Through > after && last < through)
                     (await ReadAsync(step, last, key, cancellation).ConfigureAwait(false)).ForEach(Report);
                 last = step.Through;
@@ -103,7 +137,6 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
         }
 
         SkipTo(end);
-        return unsearched;
 
         void SkipTo(Lsn lsn)
         {
@@ -120,6 +153,14 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             if (change.Lsn > copied && latest >= From && earliest <= Through)
                 found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt });
         }
+    }
+
+    private sealed class Position
+    {
+        /// <summary>The records up to here are dealt with.</summary>
+        public Lsn? Last { get; set; }
+
+        public List<UnsearchedRecords> Unsearched { get; } = [];
     }
 
     private async Task<List<ArchivedChange>> ReadAsync(ChainStep step, Lsn after, ReadOnlyMemory<byte>? key, CancellationToken token)

@@ -146,7 +146,8 @@ public sealed class RestorePlanSession(
                 target = target with { IfUncertain = request.IfUncertain, IsAhead = IsAhead };
                 var plan = planner(target);
                 if (exact && plan.IsPossible && request.Time is { } time
-                    && await _resolver.FrozenAsync(shards[0].At(time), time, cancellation).ConfigureAwait(false) is { } stamps)
+                    && await _resolver.FrozenAsync(shards[0].At(time, request.IfUncertain == IfUncertain.Later), time, cancellation)
+                        .ConfigureAwait(false) is { } stamps)
                     plan = planner(target with { Stamps = stamps });
 
                 // Otherwise the leases name the shards, and the restored meta shard confirms their number.

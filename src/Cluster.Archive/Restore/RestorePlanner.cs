@@ -20,9 +20,13 @@ public static class RestorePlanner
     /// <param name="periods">Of the whole archive, if other shards have the keys at other times.</param>
     internal static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target, RestorePeriods? periods)
     {
+        var problems = shards
+            .Where(shard => target.IfUncertain == IfUncertain.Refuse && target.TimeOf(shard) is { } time && shard.IsBranchUncertainAt(time))
+            .Select(UncertainBranch).ToList();
+        if (problems.Count > 0)
+            return new RestorePlan([], problems, [], periods?.Possible ?? Possible(shards));
         shards = [.. shards.Select(target.BranchOf)];
         var plans = new List<ShardRestorePlan>();
-        var problems = new List<RestoreProblem>();
         var holes = new List<ArchiveHole>();
         var (possible, windows) = periods ?? RestorePeriods.Of(shards);
         foreach (var shard in shards)
@@ -249,6 +253,10 @@ public static class RestorePlanner
         { Gap: { } gap } => $"the gap {gap.Name} (records {hole.First} to {hole.Last}, {gap.Reason})",
         _ => $"a hole, records {hole.First} to {hole.Last}",
     };
+
+    private static RestoreProblem UncertainBranch(ShardChains shard) => new(RestoreObstacle.UncertainTime, shard.Shard,
+        $"A clock was wrong: {ArchiveNames.Shard(shard.Shard)} may have lost records before or after the target time. "
+        + "Add --if-uncertain earlier for the branch with the lost records, or --if-uncertain later for the one that went on.");
 
     private static RestoreProblem NoStart(ShardChains shard) =>
         new(RestoreObstacle.NoStart, shard.Shard,

@@ -43,7 +43,11 @@ public sealed record RestoreTarget
         new() { OnlyRecords = true, Records = new Dictionary<int, Lsn> { [shard] = lsn } };
 
     /// <summary>The branch of a shard that has the target.</summary>
-    internal ShardChains BranchOf(ShardChains shard) => Time is { } time && !Records.ContainsKey(shard.Shard) ? shard.At(time) : shard;
+    internal ShardChains BranchOf(ShardChains shard) =>
+        TimeOf(shard) is { } time ? shard.At(time, IfUncertain == IfUncertain.Later) : shard;
+
+    /// <summary>Null if the shard's target is not a time.</summary>
+    internal long? TimeOf(ShardChains shard) => Records.ContainsKey(shard.Shard) ? null : Time;
 
     internal RestoreTarget Without(IEnumerable<int> shards) =>
         this with { Records = Records.ExceptBy(shards, static record => record.Key).ToDictionary() };

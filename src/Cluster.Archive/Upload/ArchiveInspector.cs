@@ -41,7 +41,7 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
     {
         var source = led.Source;
         var found = await FindAsync(source, tails, Lsn.Max(head(), source.ArchivedOnce), cancellation).ConfigureAwait(false);
-        if (HasLeft(led, found.Furthest) is not { } hasLeft)
+        if (HasLeft(led, found.Furthest, found.FurthestTerm) is not { } hasLeft)
             return;
         led.Problem = hasLeft && !source.AllowsBranches()
             ? "the shard has lost archived records, and a new branch needs feature level 7: upgrade all nodes, then `cluster level raise`"
@@ -120,11 +120,11 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
     /// Whether the shard has lost archived records; null while that is open. An archive that is ahead may also be the work of a newer
     /// leader. But then no record that this leader appends after seeing it can commit.
     /// </summary>
-    private static bool? HasLeft(ArchivingShard led, ArchiveMark furthest)
+    private static bool? HasLeft(ArchivingShard led, ArchiveMark furthest, Term term)
     {
         var source = led.Source;
         if (furthest.Lsn <= source.Committed)
-            return source.PointAt(furthest.Lsn) is { } own && own.Digest != furthest.Digest;
+            return source.PointAt(furthest.Lsn) is { } own ? own.Digest != furthest.Digest : source.HadOtherTerm(furthest.Lsn, term);
         var (archived, last) = led.Overtaken is { } seen && seen.Archived > source.Committed ? seen : (furthest.Lsn, source.Last);
         led.Overtaken = (archived, last);
         return source.PointAt(last.Next)?.Term == source.Term && archived > source.Committed ? true : null;

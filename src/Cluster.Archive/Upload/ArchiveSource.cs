@@ -92,6 +92,10 @@ public sealed class ArchiveSource(ShardStore store, Term term)
         return slice is null ? null : new LogPoint(lsn, slice.Digest, slice.LastTerm);
     }
 
+    /// <summary>A released record has left no digest here, but its term. False if either term is unknown.</summary>
+    internal bool HadOtherTerm(Lsn lsn, Term other) => store.Manifest is { } merged && lsn <= merged.MergedThrough
+        && merged.Timeline().TermAt(lsn) is var own && own != Term.None && other != Term.None && own != other;
+
     /// <summary>
     /// Reads at least one record following <paramref name="after"/>, or returns null. The slice may include uncommitted records, so read
     /// <see cref="Committed"/> first and stop there.

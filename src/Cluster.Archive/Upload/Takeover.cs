@@ -22,6 +22,9 @@ internal sealed record TakeoverResult(LogPoint? Head, Lsn Segments, IReadOnlyLis
 
     /// <summary>The last record of any object, even if no chain reaches it.</summary>
     public ArchiveMark Furthest { get; init; }
+
+    /// <summary>The term of <see cref="Furthest"/>.</summary>
+    public Term FurthestTerm { get; init; }
 }
 
 /// <summary>
@@ -48,8 +51,13 @@ internal static class Takeover
         objects.AddRange(tails);
         branch = BranchOf(objects);
         objects.RemoveAll(value => RangeOf(value)?.Branch != branch);
-        var furthest = objects.Select(value => RangeOf(value)!.Marks[^1]).DefaultIfEmpty().MaxBy(static mark => mark.Lsn);
-        return Judge(source, objects, [.. Snapshots()]) with { Branch = branch, Furthest = furthest };
+        var furthest = objects.Select(RangeOf).MaxBy(static range => range!.Last);
+        return Judge(source, objects, [.. Snapshots()]) with
+        {
+            Branch = branch,
+            Furthest = furthest?.Marks[^1] ?? default,
+            FurthestTerm = furthest?.Terms is [.., var last] ? last.Term : Term.None,
+        };
 
         ArchiveRange? RangeOf(ArchiveObject value) => value.Ranges.FirstOrDefault(range => range.Shard == source.Shard);
         int BranchOf(List<ArchiveObject> some) => Math.Max(source.Branch, some.Max(value => RangeOf(value)?.Branch) ?? 0);

@@ -27,8 +27,13 @@ internal static class ShardFindings
             findings.Add(new(ArchiveFindingKind.Fork, fork.One.Name,
                 $"it disagrees with {fork.Other.Name} about record {fork.Lsn} of {name}"));
         foreach (var older in chains.Branches.SkipLast(1).Where(static older => older.Newest is not null))
+        {
+            var last = older.Times.CompleteThrough(older.Newest!.End);
+            var choice = chains.IsBranchUncertainAt(last) ? " --if-uncertain earlier" : "";
             findings.Add(new(ArchiveFindingKind.Abandoned, name, "the shard lost archived records and went on without them: "
-                + $"--time {RestorePlanner.Moment(older.Times.CompleteThrough(older.Newest!.End))} restores them"));
+                + $"--time {RestorePlanner.Moment(last)}{choice} restores them"));
+        }
+
         foreach (var span in chains.Times.Uncertain())
         {
             var text =

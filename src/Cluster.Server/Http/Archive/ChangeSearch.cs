@@ -17,10 +17,14 @@ internal static class ChangeSearch
         // Lists again if the leases of a running cluster are ahead of the listing.
         var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
         var unread = latest.Lacking.Where(item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed);
-        var (missing, search) = (PlanDocument.LinesOf(unread).ToList(), create(planning.Catalog));
+        var missing = PlanDocument.LinesOf(unread).ToList();
         var wanted = key is null ? null : (ReadOnlyMemory<byte>?)key;
         foreach (int shard in shards)
-            missing.AddRange((await search.RunAsync(shard, wanted, found, cancellation).ConfigureAwait(false)).Select(Describe));
+        {
+            var unsearched = await ArchiveSearch.RunAsync(planning, create, shard, wanted, found, cancellation).ConfigureAwait(false);
+            missing.AddRange(unsearched.Select(Describe));
+        }
+
         return missing;
     }
 

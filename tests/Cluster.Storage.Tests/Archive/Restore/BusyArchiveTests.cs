@@ -31,6 +31,44 @@ public sealed class BusyArchiveTests
         Assert.Equal(2, changes.Count);
     }
 
+    [Theory, InlineData(0), InlineData(1), InlineData(2)]
+    public async Task A_search_reports_each_change_once_although_its_tails_are_merged_meanwhile(int foundBefore)
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        for (var i = 1; i <= 3; i++)
+        {
+            archive.Put(0, "key", new string('v', i));
+            archive.Upload(asTail: true);
+        }
+
+        archive.Finish();
+        var whole = store.Copy();
+        archive.Store = whole;
+        archive.UploadAgain();
+        var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
+        var planning = new RestorePlanSession(store, catalog, [], ArchiveBench.Retries);
+        List<int> lengths = [];
+        MergeIfDue();
+
+        var unsearched = await ArchiveSearch.RunAsync(
+            planning, listed => new(store, listed, [], ArchiveBench.Retries), 0, "key"u8.ToArray(), change =>
+            {
+                lengths.Add(change.ValueBytes);
+                MergeIfDue();
+            }, default);
+
+        Assert.Empty(unsearched);
+        Assert.Equal([1, 2, 3], lengths);
+        Assert.NotSame(catalog, planning.Catalog);
+
+        void MergeIfDue()
+        {
+            foreach (var (name, content) in whole.Objects.Where(_ => lengths.Count == foundBefore))
+                store.Place(name, name.Contains("/tails/", StringComparison.Ordinal) ? null : content);
+        }
+    }
+
     [Theory, Trait("Tier", "2")]
     [InlineData("list")]
     [InlineData("open")]

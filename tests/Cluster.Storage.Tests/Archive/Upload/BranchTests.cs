@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Tests.Archive.Layout;
@@ -12,6 +13,7 @@ public sealed class BranchTests
     [InlineData(20, false)]
     [InlineData(400, false)]
     [InlineData(280, true)]
+    [InlineData(800, true)]
     public async Task Another_history_gets_a_branch_and_the_old_one_stays_until_retention(int records, bool isReleased)
     {
         using ReplicatedShard before = new(1), after = new(2);
@@ -46,6 +48,66 @@ public sealed class BranchTests
             await bench.AssertRestoredAsync(after);
             var chains = (await bench.VerifyAsync()).Shards.Single();
             Assert.Equal((1, kept), (chains.Branch, chains.Abandoned?.Newest!.End.Value));
+        }
+    }
+
+    [Fact]
+    public async Task The_same_history_gets_a_gap_and_no_branch_if_the_archived_end_is_released()
+    {
+        using var shard = new ReplicatedShard(1);
+        await using var bench = new UploadBench();
+        var archiver = await bench.StartAsync(0);
+        shard.Write(50);
+        shard.FailOver();
+        await bench.CatchUpAsync(archiver, shard);
+        var archived = shard.Store.CommitLsn;
+        shard.FailOver();
+        shard.Write(500);
+        shard.Release(shard.Store.CommitLsn);
+        Assert.Null(shard.Source.PointAt(archived));
+
+        archiver.Lead([shard.Source]);
+        await archiver.TakeOverAsync(default);
+
+        Assert.Equal((ShardArchiveState.NeedsSnapshot, 0), (archiver.Describe().Single().State, shard.Source.Branch));
+    }
+
+    [Theory, InlineData(0), InlineData(365)]
+    public async Task Timestamps_from_the_future_do_not_select_the_abandoned_branch(int daysAhead)
+    {
+        using ReplicatedShard before = new(1), after = new(2) { Clock = TimeSpan.FromHours(1) };
+        await using var bench = new UploadBench();
+        var archiver = await bench.StartAsync(0);
+        before.Write(5);
+        await bench.CatchUpAsync(archiver, before);
+        before.Clock = TimeSpan.FromDays(daysAhead);
+        before.Write(5);
+        await bench.CatchUpAsync(archiver, before);
+        after.Write(20);
+        await bench.AdvanceAsync(archiver, after.Clock);
+        await bench.CatchUpAsync(archiver, after);
+        await archiver.UploadSnapshotAsync(0, after.Store.BeginSnapshot(), default);
+        after.Clock *= 2;
+        after.Write(5);
+        await bench.AdvanceAsync(archiver, TimeSpan.FromHours(1));
+        await bench.CatchUpAsync(archiver, after);
+        var chains = (await bench.VerifyAsync()).Shards.Single();
+        var target = RestoreTarget.AtTime(chains.Newest!.EndTime);
+
+        var plan = RestorePlanner.Plan([chains], target);
+
+        if (daysAhead == 0)
+            Assert.Equal(1, BranchOf(plan));
+        else
+            Assert.Contains("--if-uncertain later", Assert.Single(plan.Problems).ToString(), StringComparison.Ordinal);
+        Assert.Equal(1, BranchOf(RestorePlanner.Plan([chains], target with { IfUncertain = IfUncertain.Later })));
+        var lost = RestoreTarget.AtTime(chains.Abandoned!.Times.CompleteThrough(chains.Abandoned.Newest!.End));
+        Assert.Equal(0, BranchOf(RestorePlanner.Plan([chains], lost with { IfUncertain = IfUncertain.Earlier })));
+
+        static int BranchOf(RestorePlan plan)
+        {
+            Assert.Empty(plan.Problems);
+            return Assert.Single(plan.Shards).Start.Branch;
         }
     }
 

@@ -383,20 +383,19 @@ public sealed class ShardLog
     /// Syncs the records already written, in any fsync mode, and advances <see cref="SyncedLsn"/>. Does not wait for unwritten records.
     /// Calls <paramref name="done"/> on a writer thread. Any thread.
     /// </summary>
-    internal void Sync(Action<Exception?> done) =>
-        _writer.Enqueue(
-            new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, _writer.SyncAll)));
+    internal void Sync(Action<Exception?> done) => RunOnWriter(_writer.SyncAll, done);
 
     /// <summary>
     /// Clears <see cref="LogRecoveryResult.MayHaveLostAcknowledged"/> durably, once that loss no longer matters. Any thread.
     /// </summary>
-    public void ClearDoubt(Action<Exception?> done) =>
-        _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
-            refusal => Finish(refusal, done, mayWait: false, () => _writer.SaveState(doubtful: false))));
+    public void ClearDoubt(Action<Exception?> done) => RunOnWriter(() => _writer.SaveState(doubtful: false), done);
 
     /// <summary>Rewrites a damaged copy of the shard's state, and then calls back with its path on a writer thread. Any thread.</summary>
-    internal void MendState(Action<string> mended) => _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(),
-        refusal => Finish(refusal, static _ => { }, mayWait: false, () => _writer.State.Mend(mended))));
+    internal void MendState(Action<string> mended) => RunOnWriter(() => _writer.State.Mend(mended), static _ => { });
+
+    /// <summary>The work runs beside no release or truncation, and not at all once the log is closed or has failed. Any thread.</summary>
+    internal void RunOnWriter(Action work, Action<Exception?> done) =>
+        _writer.Enqueue(new LogCommand(CommandTime.AtOnce, AfterAllAppended(), refusal => Finish(refusal, done, mayWait: false, work)));
 
     /// <summary>
     /// Flushes, writes the clean-close mark and closes the files, then calls <paramref name="done"/> on a writer thread. A failed or

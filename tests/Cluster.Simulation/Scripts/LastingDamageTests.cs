@@ -198,6 +198,51 @@ public sealed class LastingDamageTests
         script.Ask(new DropSlot(SlotHolder.Name));
     });
 
+    [Fact]
+    public void Records_that_were_given_up_serve_a_lagging_replica_again_once_no_damage_is_left() => Script.Run(script =>
+    {
+        var (leader, behind) = (script.Leader, script.Followers[0].Node);
+        behind.Crash();
+        // As after a read of a lost record for another replica.
+        leader.Core!.Released(script.Write(times: 3));
+        script.Pass(2_000_000);
+
+        script.Open(behind);
+
+        script.Converge();
+        Assert.Equal(0, script.World.Coverage.SnapshotsBegun);
+    });
+
+    [Fact]
+    public void A_majority_that_does_not_open_stops_the_shard_and_keeps_its_folders() => Script.Run(script =>
+    {
+        const long Bit = 30 * 8;
+        script.ReleaseLog(script.Replicas);
+        var nodes = Array.ConvertAll(script.Followers, static follower => follower.Node);
+        string manifest = $"{SimulatedDisk.FolderOf(script.Shard)}/{ShardManifestFile.FileName}";
+        Array.ForEach(nodes, static node => Script.Crash(node, losesPower: false));
+        script.Until(() => script.Replicas.All(static replica => !replica.Core!.IsLeading));
+        foreach (var node in nodes)
+        {
+            script.World.Faults.Damage.Note(script.Shard, node, manifest, Lsn.None, Lsn.None);
+            node.Disk.Files.FlipBit(manifest, Bit);
+            node.Start();
+        }
+
+        script.Pass(30_000_000);
+
+        Assert.DoesNotContain(script.Replicas, static replica => replica.Core!.IsLeading);
+        Assert.All(nodes, node => Assert.Equal(ShardState.Fenced, node.Process!.CellOf(script.Shard).State));
+        foreach (var node in nodes)
+        {
+            Script.Crash(node, losesPower: false);
+            node.Disk.Files.FlipBit(manifest, Bit);
+            node.Start();
+        }
+
+        script.Converge();
+    });
+
     private static void AssertServesSlot(Script script, SimulatedReplica replica)
     {
         var store = replica.Local.Store;

@@ -369,17 +369,38 @@ public sealed class DamageTests
     [Theory]
     [InlineData(Segment)]
     [InlineData(Data)]
-    public void The_scrub_reports_a_deleted_file(string suffix)
+    public void The_scrub_puts_a_deleted_file_back(string suffix)
     {
         using var replica = Filled(1, suffix);
         replica.Run(seconds: 11);
         Assert.Empty(replica.Events.ScrubFailures);
         var path = replica.PathsOf(suffix)[0];
+        var bytes = replica.Files.ReadAll(path);
         replica.Files.Delete(path);
 
         replica.Run(seconds: 11);
 
-        Assert.Contains($"find {path}: it does not exist", replica.Events.ScrubFailures);
+        Assert.Equal(bytes, replica.Files.ReadAll(path));
+        Assert.Empty(replica.Events.ScrubFailures);
+        replica.AssertWhole();
+    }
+
+    [Theory, InlineData("write"), InlineData("rename")]
+    public void A_deleted_file_that_cannot_be_put_back_is_reported_and_leaves_no_copy(string failing)
+    {
+        using var replica = Filled(1, Segment);
+        replica.Files.Delete(replica.PathsOf(Segment)[1]);
+        replica.Files.Fault = made => made.Name == failing && made.Path.Contains("/copy-", StringComparison.Ordinal)
+            ? new StorageFailedException(StorageFailure.NoSpace, made.Name, made.Path)
+            : null;
+
+        replica.Run(seconds: 11);
+
+        Assert.NotEmpty(replica.Events.ScrubFailures);
+        Assert.Empty(replica.PathsOf(".tmp"));
+        replica.Files.Fault = null;
+        replica.Run(seconds: 11);
+        replica.AssertWhole();
     }
 
     [Fact]

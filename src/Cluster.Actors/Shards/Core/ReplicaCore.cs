@@ -174,6 +174,13 @@ public sealed partial class ReplicaCore
         _first = Lsn.Max(_first, first); // A lost record ends the log before its segments are released.
     }
 
+    /// <summary>Like <see cref="Released"/>, but it takes back the loss of records that have been repaired since.</summary>
+    internal void LogBeginsAt(Lsn first)
+    {
+        _first = Lsn.None;
+        Released(first);
+    }
+
     /// <summary>An append, sync or save has failed. A leader resigns, and the replica stops until it is reopened.</summary>
     public void StorageFailed(long now)
     {

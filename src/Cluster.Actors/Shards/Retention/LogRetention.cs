@@ -12,7 +12,6 @@ internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry regis
 
     private readonly ShardStore _store = context.Store;
     private long _releasedAt;
-    private Lsn _knownFirst;
 
     /// <summary>Applies a bounded piece of a merge's result to the key directory. The rest follows in later turns.</summary>
     public void ReclaimMemory()
@@ -34,8 +33,8 @@ internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry regis
         var needed = Lsn.Max(registry.NeededFrom(context.Core.Configuration), _store.FirstWithin(keepBytes));
         // A snapshot ends with a committed record in the log. Without one, a replica that the next commit needs could never resync.
         _store.ReleaseBelow(Lsn.Min(needed, Lsn.Min(_store.CommitLsn, _store.FlushedLsn)));
-        if (first > _knownFirst) context.Core.Released(first);
-        _knownFirst = first;
+        if (context.Cell.Damage.Ranges.Count > 0) context.Core.Released(first);
+        else context.Core.LogBeginsAt(first);
         context.Cell.Storage = _store.MergeStatus;
     }
 }

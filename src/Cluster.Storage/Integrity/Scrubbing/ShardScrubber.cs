@@ -1,3 +1,4 @@
+using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Merge;
@@ -8,7 +9,7 @@ namespace Cluster.Storage.Integrity;
 
 /// <summary>
 /// Reads all files of an open store, again and again, to find damage while the other replicas are still intact. It runs in small steps on
-/// the housekeeping lane and writes no file of the shard: their writers do that.
+/// the housekeeping lane and changes no file of the shard: their writers do that.
 /// </summary>
 internal sealed class ShardScrubber : IStorageParticipant
 {
@@ -103,7 +104,19 @@ internal sealed class ShardScrubber : IStorageParticipant
             yield return 0;
         }
 
-        Attempt(_options.Folder, () => CheckNames(parts));
+        foreach (var file in parts.State.DataFiles.Current)
+        {
+            Attempt(file.Checked.Path, () =>
+                PutBackIfDeleted(parts.Log, file.Checked, file.Info.Bytes, () => parts.State.DataFiles.Current.Contains(file)));
+        }
+
+        foreach (var segment in parts.Log.Segments.Where(segment => segment.IsSealed && segment.Last <= parts.State.CommitLsn))
+        {
+            // A release takes only the oldest segment, once it is merged.
+            Attempt(segment.Path, () => PutBackIfDeleted(parts.Log, segment.Checked, segment.WrittenBytes, () =>
+                Array.IndexOf(parts.Log.Segments, segment) > 0 || !(segment.Last <= parts.State.Manifest?.MergedThrough)));
+        }
+
         if (parts.State.Manifest is not null)
             parts.Merge?.UpdateSums();
         var manifest = Path.Combine(_options.Folder, ShardManifestFile.FileName);
@@ -118,16 +131,55 @@ internal sealed class ShardScrubber : IStorageParticipant
             CheckSmall(path, rewriteIfDamaged);
     }
 
-    /// <summary>Reads do not notice that an open file was deleted. A merge deletes only what a newer manifest does not need.</summary>
-    private void CheckNames(Parts parts)
+    /// <summary>
+    /// Reads do not notice that an open file was deleted, but the next opening would. So a verified copy gets its name.
+    /// A crash before the renaming leaves a temporary file, which the opening deletes.
+    /// </summary>
+    /// <param name="isNeeded">False from before a merge or a release deletes the file.</param>
+    private void PutBackIfDeleted(ShardLog log, CheckedFile file, long length, Func<bool> isNeeded)
     {
-        var manifest = parts.State.Manifest;
-        var needed = parts.Log.Segments
-            .Where(segment => segment.IsSealed && segment.Last <= parts.Hints?.Done && !(segment.Last <= manifest?.MergedThrough))
-            .Select(static segment => segment.Path)
-            .Concat(manifest?.Files.Select(file => Path.Combine(_options.Folder, file.Name)) ?? []);
-        if (needed.FirstOrDefault(path => !_options.Environment.Files.FileExists(path)) is { } gone && manifest == parts.State.Manifest)
-            throw new StorageFailedException(StorageFailure.Missing, "find", gone);
+        var files = _options.Environment.Files;
+        if (files.FileExists(file.Path) || !isNeeded())
+            return;
+        if (_options.Environment.Space?.CanSpare(length) == false)
+            throw new StorageFailedException(StorageFailure.Missing, "find", file.Path);
+        var copy = Path.Combine(_options.Folder, $"copy-{_options.Environment.RandomId():x16}{StateFile.TemporarySuffix}");
+        try
+        {
+            using var target = files.Open(copy, FileOpening.Create);
+            var buffer = new byte[CheckedFile.ExtentBytes];
+            for (var at = 0L; at < length; at += buffer.Length)
+            {
+                var bytes = buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - at));
+                target.Write(at, file.TryRead(at, bytes) ? bytes : throw new StorageFailedException(StorageFailure.Io, "read", file.Path));
+            }
+
+            target.Sync();
+        }
+        catch
+        {
+            files.Delete(copy);
+            throw;
+        }
+
+        log.RunOnWriter(() =>
+        {
+            if (isNeeded())
+                files.Rename(copy, file.Path);
+
+            // A merge may have dropped the file since, and its deletion has then missed the copy.
+            if (!isNeeded())
+                files.Delete(file.Path);
+            files.Delete(copy);
+            files.SyncFolder(_options.Folder);
+            Rewritten(file.Path);
+        }, error => Attempt(file.Path, () =>
+        {
+            if (error is null)
+                return;
+            files.Delete(copy);
+            _options.Environment.Events.ScrubFailed(file.Path, error);
+        }));
     }
 
     private long CheckHint(Parts parts, Segment segment)

@@ -134,7 +134,8 @@ internal static partial class PeerItem
                 Write(reply, to);
                 return PeerItemKind.ForwardReply;
             case ReplicaStatusMessage status:
-                to.U8((byte)((byte)status.State | (status.IsDiskFull ? DiskFullBit : 0) | (status.IsClockWrong ? ClockWrongBit : 0)));
+                to.U8((byte)((byte)status.State | (status.IsDiskFull ? DiskFullBit : 0) | (status.IsClockWrong ? ClockWrongBit : 0)
+                    | (status.LacksHeadroom ? NoHeadroomBit : 0)));
                 to.I64(status.Applied);
                 to.I64(status.Durable);
                 to.I64(status.ApplyErrors);
@@ -194,7 +195,7 @@ internal static partial class PeerItem
     }
 
     /// <summary>In the state byte of a replica status.</summary>
-    private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40;
+    private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40, NoHeadroomBit = 0x20;
 
     /// <summary>In the outcome of a pull answer.</summary>
     private const byte NoLeaseBit = 0x80, AheadBit = 0x40;
@@ -202,12 +203,13 @@ internal static partial class PeerItem
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
         byte first = from.U8();
-        var state = (ShardState)(first & ~(DiskFullBit | ClockWrongBit));
+        var state = (ShardState)(first & ~(DiskFullBit | ClockWrongBit | NoHeadroomBit));
         if (state > ShardState.Stopping) throw new WireFormatException($"unknown replica state {first}");
         return new ReplicaStatusMessage(state, from.I64(), from.I64(), from.I64(), from.I64())
         {
             IsDiskFull = (first & DiskFullBit) != 0,
             IsClockWrong = (first & ClockWrongBit) != 0,
+            LacksHeadroom = (first & NoHeadroomBit) != 0,
         };
     }
 

@@ -30,7 +30,7 @@ public sealed partial class ShardStore
         byte tag = 0)
     {
         var length = KeyOperationWriter.Length(key.Length, value.Length, expiresAt);
-        var refusal = Judge(operations: 1, length, lacksSpace: IsShortOfSpace && IsData(key, value));
+        var refusal = Judge(operations: 1, length, lacksSpace: RefusesData && IsData(key, value));
         if (key.Length > KeyOperationFormat.KeyBytesMax || value.Length > KeyOperationFormat.ValueBytesMax)
             refusal = AppendRefusal.TooLarge;
         if (refusal != AppendRefusal.None)
@@ -83,7 +83,7 @@ public sealed partial class ShardStore
             length += EncodedLength(operation);
         }
 
-        var refusal = Judge(operations.Length, length, lacksSpace: IsShortOfSpace && !frees && AddsData(source, operations, tail));
+        var refusal = Judge(operations.Length, length, lacksSpace: RefusesData && !frees && AddsData(source, operations, tail));
         if (refusal != AppendRefusal.None)
             return AppendResult.Refused(refusal);
 
@@ -277,8 +277,15 @@ public sealed partial class ShardStore
 
     internal bool IsShortOfSpace => Log.Shortage is not null;
 
+    /// <summary>Every commit needs a replica without headroom, so new data would take the space that deletes need. Owner only.</summary>
+    internal bool IsMajorityFull { get; set; }
+
+    internal bool RefusesData => IsShortOfSpace || IsMajorityFull;
+
     /// <inheritdoc cref="SpaceGuard.HasHeadroom"/>
-    internal bool HasHeadroom => _options.Log.Environment.Space?.HasHeadroom != false;
+    internal bool HasOwnHeadroom => _options.Log.Environment.Space?.HasHeadroom != false;
+
+    internal bool HasHeadroom => HasOwnHeadroom && !IsMajorityFull;
 
     /// <summary>Only such a record is refused below the low watermark: what frees space must not need it.</summary>
     internal static bool AddsData(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<byte> tail = default)

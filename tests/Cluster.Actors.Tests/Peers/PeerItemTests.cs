@@ -35,7 +35,7 @@ public sealed class PeerItemTests
                 case (VoteReply a, VoteReply b): Assert.Equal(a, b); break;
                 case (ReplicaStatusMessage a, ReplicaStatusMessage b):
                     Assert.Equal((a.State, a.Applied, a.Durable), (b.State, b.Applied, b.Durable));
-                    Assert.Equal((a.IsDiskFull, a.IsClockWrong), (b.IsDiskFull, b.IsClockWrong));
+                    Assert.Equal((a.IsDiskFull, a.IsClockWrong, a.LacksHeadroom), (b.IsDiskFull, b.IsClockWrong, b.LacksHeadroom));
                     break;
                 case (SnapshotRequest a, SnapshotRequest b):
                     Assert.Equal(
@@ -125,6 +125,7 @@ public sealed class PeerItemTests
         yield return new NotAMemberMessage(Number(), Number());
         yield return new ReplicaStatusMessage(ShardState.Leading, Number(), Number(), Number(), Number()) { IsDiskFull = true };
         yield return new ReplicaStatusMessage(ShardState.Fenced, Number(), Number(), Number(), Number()) { IsClockWrong = true };
+        yield return new ReplicaStatusMessage(ShardState.Replicating, Number(), Number(), Number(), Number()) { LacksHeadroom = true };
         yield return new SnapshotRequest(
             Number(), Guid.NewGuid(), new Cluster.Storage.Snapshots.SnapshotPosition(random.Next(), Number()), Number(), Number());
         yield return new SnapshotAnswer(Number(), SnapshotOutcome.Chunk, new ReceivedBytes(records));

@@ -14,7 +14,7 @@ internal sealed class FaultyFiles : IFileLayer
 
     public volatile bool SyncsFail;
 
-    /// <summary>No free space is reported; writes still succeed.</summary>
+    /// <summary>Less than the low watermark is reported as free, but more than half of it. Writes still succeed.</summary>
     public volatile bool IsNearlyFull;
 
     /// <summary>Whether reads find their data in the page cache, regardless of the real one.</summary>
@@ -47,7 +47,7 @@ internal sealed class FaultyFiles : IFileLayer
 
     public void SyncFolder(string folder) => _real.SyncFolder(folder);
 
-    public long FreeBytes(string folder) => IsNearlyFull ? 0 : _real.FreeBytes(folder);
+    public long FreeBytes(string folder) => IsNearlyFull ? 100 << 20 : _real.FreeBytes(folder);
 
     private sealed class FaultyFile(FaultyFiles layer, IDataFile real) : IDataFile
     {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Cluster.Simulation.Scripts;
 
-/// <summary>All disks fill up, and nobody frees any space.</summary>
+/// <summary>Disks fill up, and nobody frees any space.</summary>
 public sealed class FullDiskTests
 {
     private static readonly SimulationOptions Guarded = Script.Defaults with { FillsDisks = true, DamagesFiles = false };
@@ -25,7 +25,33 @@ public sealed class FullDiskTests
             Assert.All(script.Replicas, static replica => Assert.True(replica.Local.Store.IsShortOfSpace));
 
             keys.ForEach(key => script.Send(script.Leader.Node, script.World.Clients.NewOperation(key, OperationKind.Delete))());
-            script.Until(() => script.Shard.Leader?.Local.Store.IsShortOfSpace == false);
+            script.Until(() => script.Shard.Leader?.Local.Store.RefusesData == false);
+            script.Write();
+        });
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_leader_with_room_refuses_data_for_a_full_majority_whose_deletes_then_free_it(bool parks) =>
+        Script.Run(Guarded with { SegmentBytes = 4 << 20, Parks = parks }, script =>
+        {
+            var keys = Enumerable.Range(0, 30).Select(_ => script.World.Clients.NewKey(0, KeyWorkload.Register)).ToList();
+            keys.ForEach(key => script.SendWrite(script.Leader.Node, bytes: 20_000, key)());
+            script.Converge();
+            var (leader, followers) = (script.Leader, script.Followers);
+            followers[0].Node.Disk.LeaveFree(SimulatedDisk.Limits.LowBytes / 4);
+            script.Pass(3_000_000);
+            script.Write();
+            followers[1].Node.Disk.LeaveFree(SimulatedDisk.Limits.LowBytes / 4);
+            script.Pass(3_000_000);
+
+            for (int i = 1; i <= 20; i++)
+            {
+                script.SendWrite(leader.Node, bytes: 20_000, script.World.Clients.NewKey(0, KeyWorkload.Register));
+                script.Until(() => script.World.Coverage.WritesWithoutSpace == i);
+            }
+
+            keys.ForEach(key => script.Send(leader.Node, script.World.Clients.NewOperation(key, OperationKind.Delete))());
+            script.Until(() => Array.TrueForAll(followers, static follower => !follower.Local.Store.IsShortOfSpace));
+            script.Until(() => !script.Leader.Local.Store.RefusesData);
             script.Write();
         });
 

@@ -100,7 +100,7 @@ internal sealed partial class CommandEvaluator
         }
 
         // A removal from a collection rewrites pages, so it has to leave room for the merges.
-        bool frees = _store.IsShortOfSpace && (!isWrite || !ShardStore.AddsData(writes.Bytes, writes.Operations)
+        bool frees = _store.RefusesData && (!isWrite || !ShardStore.AddsData(writes.Bytes, writes.Operations)
             || ((traits & CommandTraits.Removes) != 0 && _store.HasHeadroom));
         bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
         var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;

@@ -17,7 +17,7 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> LogFull => "TRYAGAIN too many writes of the shard wait for the disk"u8;
     public static ReadOnlySpan<byte> LargeValuesWait => "TRYAGAIN too many large values are on their way to the shard's replicas"u8;
     public static ReadOnlySpan<byte> DiskFull =>
-        "MISCONF the disk of the shard's leader is full or cannot be written; writes resume automatically once it can"u8;
+        "MISCONF the disk of the shard's leader is full or cannot be written, or a majority has no room; writes resume automatically"u8;
     public static ReadOnlySpan<byte> ArchiveBehind =>
         "MISCONF too much of the shard's log waits for the archive (CLUSTER ARCHIVE STATUS); writes resume once it has caught up"u8;
     public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large"u8;

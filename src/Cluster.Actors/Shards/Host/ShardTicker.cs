@@ -26,7 +26,7 @@ public sealed class ShardTicker : IDisposable
     /// <summary>0 while the timer runs at every interval.</summary>
     private long _sleepsUntil;
 
-    private volatile bool _wasDiskFull;
+    private volatile bool _wasDiskFull, _lackedHeadroom;
 
     /// <summary>When <paramref name="space"/> runs short or returns, parked shards get a tick too.</summary>
     public ShardTicker(TimeProvider time, TimeSpan interval, SpaceGuard? space = null)
@@ -62,10 +62,10 @@ public sealed class ShardTicker : IDisposable
 
     private void TickAll()
     {
-        bool isDiskFull = _space?.Shortage is not null;
-        if (isDiskFull != _wasDiskFull)
+        bool isDiskFull = _space?.Shortage is not null, lacksHeadroom = _space?.HasHeadroom == false;
+        if (isDiskFull != _wasDiskFull || lacksHeadroom != _lackedHeadroom)
         {
-            _wasDiskFull = isDiskFull;
+            (_wasDiskFull, _lackedHeadroom) = (isDiskFull, lacksHeadroom);
             WakeAll();
         }
 

@@ -75,9 +75,11 @@ internal sealed class PlacementDriver(
     /// <summary>Returns true if the disk has become full or has room again.</summary>
     public bool WatchDisk(long now)
     {
-        bool isFull = context.Store.Log.Shortage is not null;
-        if (isFull == context.Cell.IsDiskFull) return false;
-        (context.Cell.IsDiskFull, DueAt) = (isFull, now);
+        var store = context.Store;
+        store.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
+        bool isFull = store.IsShortOfSpace, lacksHeadroom = !store.HasOwnHeadroom && context.AllowsLevel8;
+        if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
+        (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, DueAt) = (isFull, lacksHeadroom, now);
         return true;
     }
 

@@ -16,6 +16,8 @@ internal sealed class ReplicaContext(
 
     public ShardSettings Settings => services.Settings;
 
+    public bool AllowsLevel8 => services.AllowsLevel8();
+
     public ShardRouter Router => services.Router;
 
     public IShardPeers Peers => services.Peers;

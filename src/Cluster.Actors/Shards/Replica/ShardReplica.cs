@@ -68,6 +68,7 @@ internal sealed class ShardReplica
             if (parts.Intake.HasWaiting || parts.Executor.HasHeld || parts.Transfer.HasWaiting || parts.Bookmarks.HasWaiting)
                 due = Math.Min(due, _context.Clock.Now + ShardTicker.PollMicros);
             if (_leadership.CanAppend) due = Math.Min(due, Math.Min(parts.TimeRecords.DueAt, parts.Clock.DueAt));
+            else due = Math.Min(due, parts.TimeRecords.SpaceDueAt);
             if (MaySweep) due = Min(due, parts.Sweep.DueAt, parts.Pages.DueAt, parts.Fields.DueAt);
             if (MaySweep) due = Math.Min(due, parts.Evictor.DueAt);
             if (_leadership.IsLeading) due = Math.Min(due, Math.Min(parts.Placement.DueAt, parts.Moves.DueAt));

@@ -26,7 +26,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     private readonly record struct Heard(
         ShardState State, long Applied, long Durable, long ApplyErrors, long Divergences, long At,
-        bool IsDiskFull = false, bool IsClockWrong = false);
+        bool IsDiskFull = false, bool IsClockWrong = false, bool LacksHeadroom = false);
 
     /// <summary>Monotonic µs of the last <see cref="Publish"/>.</summary>
     public long PublishedAt { get; private set; }
@@ -34,13 +34,16 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     /// <summary>Part of this replica's status.</summary>
     public bool IsOwnClockWrong { get; set; }
 
+    /// <summary>Part of this replica's status.</summary>
+    public bool LacksOwnHeadroom { get; set; }
+
     /// <summary>A peer may have missed the status. The next <see cref="Publish"/> sends it again.</summary>
     public void ResendStatus() => _lastSent = default;
 
     public void Receive(Guid node, ReplicaStatusMessage status, long now) =>
         _heard[node] = new Heard(
             status.State, status.Applied, status.Durable, status.ApplyErrors, status.Divergences, now, status.IsDiskFull,
-            status.IsClockWrong);
+            status.IsClockWrong, status.LacksHeadroom);
 
     /// <summary>From pulls and acks, which may arrive before any status.</summary>
     public void Progress(Guid node, long applied, long durable, long now) =>
@@ -53,6 +56,14 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     /// <summary>By its last status.</summary>
     public bool IsDiskFull(Guid node) => _heard.TryGetValue(node, out var heard) && heard.IsDiskFull;
+
+    /// <summary>By their last statuses, every majority includes another voter that lacks headroom.</summary>
+    public bool IsMajorityFull(Configuration configuration)
+    {
+        int full = 0;
+        foreach (var voter in configuration.Voters) full += _heard.GetValueOrDefault(voter.Node).LacksHeadroom ? 1 : 0;
+        return full > 0 && configuration.Voters.Length - full < configuration.Majority;
+    }
 
     /// <summary>Forgets what an earlier leadership has sent. The history of the log's head stays valid.</summary>
     public void BeginLeading() => _sent.Clear();
@@ -97,7 +108,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
 
     private Heard Own(ShardCell cell, ShardState state, long now) => new(
         state, cell.CommitLsn, cell.DurableLsn, cell.Counters.ApplyErrors, cell.Counters.Divergences, now, cell.IsDiskFull,
-        IsOwnClockWrong);
+        IsOwnClockWrong, LacksOwnHeadroom);
 
     private void Report(ShardCell cell, ReplicaCore core, Heard own, bool send, long now)
     {
@@ -143,6 +154,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         {
             IsDiskFull = own.IsDiskFull,
             IsClockWrong = own.IsClockWrong,
+            LacksHeadroom = own.LacksHeadroom,
         };
 
     private static Guid[] LeavingVoters(ReplicaCore core) =>

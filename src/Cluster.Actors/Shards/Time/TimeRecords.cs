@@ -25,6 +25,7 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     private Lsn _newest;
     private long _newestSeenAt;
     private long _checksSpaceAt;
+    private Lsn _lastAtCheck;
 
     /// <summary>It waits for a majority to echo a message that is sent after that monotonic time.</summary>
     private (ShardRest Claim, long At)? _unproven;
@@ -32,7 +33,10 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>A replica needs a record now, whatever the interval.</summary>
     public bool IsWanted { get; set; }
 
-    public long DueAt => _store.IsShortOfSpace ? Math.Min(RecordDueAt, _checksSpaceAt) : RecordDueAt;
+    public long DueAt => Math.Min(RecordDueAt, SpaceDueAt);
+
+    /// <summary>Also for a follower.</summary>
+    public long SpaceDueAt => _store.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
 
     private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
 
@@ -44,12 +48,15 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
 
-    /// <param name="mayAppend">Without it, an ended segment waits for the leader's next record.</param>
+    /// <param name="mayAppend">Without it, an ended segment waits for the leader's next record. An idle one is asked for it.</param>
     public void Tick(Term term, long now, bool mayAppend = true)
     {
         bool freesSpace = now >= _checksSpaceAt && _store.NeedsNewSegment;
-        if (now >= _checksSpaceAt) _checksSpaceAt = now + SpaceCheckMicros;
+        bool isIdle = _store.LastLsn == _lastAtCheck;
+        if (now >= _checksSpaceAt) (_checksSpaceAt, _lastAtCheck) = (now + SpaceCheckMicros, _store.LastLsn);
         if (freesSpace) _store.Log.EndSegment();
+        if (freesSpace && isIdle && context.Core.Leader is { } leader && leader != context.Self)
+            context.Send(leader, new ReleaseWanted(_store.LastLsn));
         if (!mayAppend) return;
         if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
         (long dueAt, bool isWanted, IsWanted) = (RecordDueAt, IsWanted, false);

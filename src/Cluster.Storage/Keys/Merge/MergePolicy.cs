@@ -35,7 +35,7 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     private long _shortLivedUntil = long.MinValue;
     private double _pressure;
 
-    /// <summary>A merge of normal size does not fit on the disk. The smallest one is planned, which frees space for the next.</summary>
+    /// <summary>The last plan did not fit on the disk. The one with the least output comes next, and frees space for the others.</summary>
     public bool IsShortOfSpace { get; set; }
 
     /// <summary>A merge of the log that begins at or below this LSN takes all data files (<see cref="MergeJob.NeedsOlder"/>).</summary>
@@ -117,23 +117,25 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
         var asLive = (long)(slack * Math.Min(1, (1 - GarbageMax) / GarbageMax));
         _pressure = Math.Max(Ratio(logDead, logBytes + asLive), Ratio(logDead + dataDead, logBytes + dataBytes + asLive));
         IsPostponed = logRatio > GarbageMax && logBytes < slack;
-        if (logRatio > GarbageMax && !IsPostponed)
-            return OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare));
+        var plan = logRatio > GarbageMax && !IsPostponed
+            ? OfLog(live, segments.AsSpan(first, candidates), Math.Max(portion, logBytes / LogShare))
+            : null;
         // More of their values are about to die. The garbage that waits for that is bounded.
-        if ((IsLogShortLived || gathered >= options.FileBytes) && slack > 0 && dataDead + tombstones < options.FileBytes)
+        if (plan is null && (IsLogShortLived || gathered >= options.FileBytes) && slack > 0 && dataDead + tombstones < options.FileBytes)
         {
             IsPostponed = true;
             return null;
         }
 
-        foreach (var file in live)
+        for (var i = 0; i < live.Length && (plan is null || IsShortOfSpace); i++)
         {
-            if (file.Info.Bytes >= MinBytes / SmallShare && DeadBytes(file) > GarbageMax * file.Info.Bytes
-                && !file.Checked.IsDamaged)
-                return OfData(live, Array.IndexOf(live, file));
+            var file = live[i];
+            if (file.Info.Bytes >= MinBytes / SmallShare && DeadBytes(file) > GarbageMax * file.Info.Bytes && !file.Checked.IsDamaged
+                && OfData(live, i) is var other && !(plan?.LiveBytes <= other.LiveBytes))
+                plan = other;
         }
 
-        return dataRatio > GarbageMax ? OfTombstones(live) : null;
+        return plan ?? (dataRatio > GarbageMax ? OfTombstones(live) : null);
     }
 
     /// <summary>Any thread.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
@@ -65,6 +66,24 @@ public sealed class LocalShardTests : IDisposable
 
         Assert.Equal(0, sink.NotifiedWhileQuiet);
         Assert.True(SpinWait.SpinUntil(() => _shard.IsQuiet, Patience));
+    }
+
+    [Fact]
+    public async Task A_closed_shard_does_not_keep_its_store_in_memory()
+    {
+        await _shard.OpenAsync();
+        var store = WeakStore();
+
+        await _shard.CloseAsync();
+
+        Assert.True(SpinWait.SpinUntil(() =>
+        {
+            GC.Collect();
+            return !store.IsAlive;
+        }, Patience));
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference WeakStore() => new(_shard.Store);
     }
 
     public void Dispose()

@@ -102,6 +102,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
         store.Close(_ => closed.TrySetResult());
         await closed.Task.ConfigureAwait(false);
         store.Dispose();
+        _store = null; // The shard's cell and the scrub's timer still refer to this object.
     }
 
     /// <summary>Closes the store, prepares the folder and opens it again, off the caller's thread.</summary>

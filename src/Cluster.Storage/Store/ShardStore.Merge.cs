@@ -38,8 +38,8 @@ public sealed partial class ShardStore
     /// <summary>Any thread. The cost is linear in the number of files.</summary>
     public MergeStatus MergeStatus => _merge?.Status() ?? default;
 
-    /// <summary>Space is short, and only a new segment lets a merge free the garbage at the end of the log.</summary>
-    internal bool NeedsNewSegment => IsShortOfSpace && !_truncating && Log.Stall is null && _merge?.HasGarbageAtEnd == true;
+    /// <summary>Only a new segment lets a merge free the garbage at the end of the log, and space is short or the log rests.</summary>
+    internal bool NeedsNewSegment => !_truncating && Log.Stall is null && _merge?.HasGarbageAtEnd == true;
 
     /// <summary>The end of the newest damaged segment, if slots retain it.</summary>
     internal Lsn? RetainedDamage => _merge?.RetainedDamage;

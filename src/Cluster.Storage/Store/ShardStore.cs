@@ -29,6 +29,7 @@ public sealed partial class ShardStore : IDisposable
     private readonly HintBuilder? _hints;
     private readonly MergeWorker? _merge;
     private readonly KeyCharge _keyCharge;
+    private readonly LogRest _rest;
     private readonly ShardScrubber? _scrubber;
     private readonly CloseOnce _closing = new();
     private volatile bool _truncating;
@@ -46,7 +47,8 @@ public sealed partial class ShardStore : IDisposable
         _keyCharge = new KeyCharge(options.Memory);
         ChargeFiles();
         _files = new ValueFiles(log, state.DataFiles);
-        _merge = options.Merge.Enabled ? new MergeWorker(options, log, state) : null;
+        _rest = new LogRest(options.Log.Environment.Time);
+        _merge = options.Merge.Enabled ? new MergeWorker(options, log, state, _rest) : null;
         _hints = options.Hints ? new HintBuilder(options, log, state.Directory, _merge, state.HintedThrough) : null;
         if (options.Log.Environment.Scrub is { } scrub)
             _scrubber = new ShardScrubber(options.Log, scrub, new(log, state, _hints, _merge));
@@ -365,8 +367,10 @@ public sealed partial class ShardStore : IDisposable
     public bool ReclaimMemory()
     {
         _state.Directory.Reclaim(tableBuckets: 1024);
+        _rest.Observe(Log.WrittenBytes);
         ChargeFiles();
-        return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables;
+        return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables
+            || (_rest.IsResting && _state.Directory.Pack(Memory));
     }
 
     /// <summary>

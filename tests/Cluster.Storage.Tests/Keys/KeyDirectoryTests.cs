@@ -41,6 +41,41 @@ public class KeyDirectoryTests
     }
 
     [Fact]
+    public void Packing_after_many_deletes_keeps_every_key_and_lets_the_directory_grow_again()
+    {
+        using var directory = new KeyDirectory(new EpochDomain());
+        const int keys = 200_000;
+        Fill();
+        Assert.False(directory.Pack(MemoryBudget.OfProcess));
+        for (var round = 0; round < 2; round++)
+        {
+            foreach (var i in Enumerable.Range(0, keys).Where(i => i % 10 > 0))
+                directory.Remove(HashOf(i));
+
+            var blocks = 0;
+            while (directory.Pack(MemoryBudget.OfProcess))
+                blocks++;
+
+            Assert.InRange(blocks, 2, 10);
+            for (var i = 0; i < keys; i++)
+            {
+                Assert.Equal(i % 10 == 0, directory.TryFind(HashOf(i), out var location, out var expiresAt));
+                Assert.True(i % 10 > 0 || (location == LocationOf(i) && expiresAt == i % 3));
+            }
+
+            Fill();
+            Assert.Equal(keys, directory.Count);
+        }
+
+        void Fill()
+        {
+            for (var i = 0; i < keys; i++)
+                directory.Put(HashOf(i), LocationOf(i), expiresAt: i % 3);
+            directory.Reclaim(tableBuckets: 0);
+        }
+    }
+
+    [Fact]
     public void A_key_costs_at_most_forty_bytes()
     {
         using var directory = new KeyDirectory(new EpochDomain());

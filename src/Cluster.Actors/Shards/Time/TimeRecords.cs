@@ -6,7 +6,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// Proves to an archive, at intervals, that no older record will follow the last one of an idle shard. It publishes a
 /// <see cref="ShardRest"/> if the archive can store one, which wakes no replica. Otherwise it appends a time record.
-/// It also ends a segment by age, because only whole segments are archived permanently, and for a merge on a full disk.
+/// It also ends a segment by age, because only whole segments are archived permanently, and for a merge on a full disk or at rest.
 /// </summary>
 /// <remarks>
 /// Invariant: a rest is published only if its log is committed, and a majority was still in this term after its time was read. A later

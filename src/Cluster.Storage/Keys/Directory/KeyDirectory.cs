@@ -22,12 +22,17 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     // While a cleared table is being freed, each change frees this many of its pages.
     private const int TableBucketsPerChange = 4;
 
+    // Its pages are packed when it has lost three quarters of its keys, and at least this many.
+    private const int DeletesBeforePacking = 8192;
+
     private readonly EpochDomain _epochs;
     private readonly PageReclaimer _reclaimer;
     private readonly ExpiryIndex _expiries = new();
     private nint _table;
     private long _count;
     private long _pageBytes;
+    private long _countMax;
+    private long _nextToPack;
 
     public KeyDirectory(EpochDomain epochs)
     {
@@ -218,6 +223,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     /// <summary>Frees retired pages, and up to this many pages of cleared tables. The writer calls it when idle.</summary>
     public void Reclaim(int tableBuckets)
     {
+        _countMax = Math.Max(_countMax, _count);
         _reclaimer.Reclaim();
         _reclaimer.ReclaimTables(tableBuckets);
         _expiries.FreeRetired(tableBuckets);
@@ -227,6 +233,29 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         Owners?.Reclaim(tableBuckets);
         foreach (var space in Spaces[1..])
             space.Reclaim(tableBuckets);
+    }
+
+    /// <summary>Makes one block of <see cref="PackedPages"/> if many keys have gone. False if it does nothing. Writer only.</summary>
+    internal bool Pack(MemoryBudget budget)
+    {
+        if (_count > _countMax / 4 || _countMax - _count < DeletesBeforePacking)
+        {
+            _nextToPack = 0;
+            foreach (var space in Spaces[1..])
+            {
+                if (space.Pack(budget))
+                    return true;
+            }
+
+            return _pages?.Pack(budget) == true || _system?.Pack(budget) == true;
+        }
+
+        if (!budget.Expect(PackedPages.Bytes))
+            return false;
+        _nextToPack = PackedPages.Pack(Table(), _nextToPack, _reclaimer, ref _pageBytes);
+        if (_nextToPack >= KeyTable.Buckets(Table()))
+            _countMax = _count;
+        return true;
     }
 
     /// <summary>Waits for readers inside a guard; those that come later get an <see cref="ObjectDisposedException"/>.</summary>

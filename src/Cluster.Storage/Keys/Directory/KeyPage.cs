@@ -32,7 +32,10 @@ internal unsafe struct KeyPage
     private uint _version;
     private int _count;
     private int _capacity;
-    private int _expiryCapacity;
+    private ushort _expiryCapacity;
+
+    /// <summary>Its distance from the start of a <see cref="PackedPages"/> block, in words. 0 if it was allocated by itself.</summary>
+    private ushort _wordsIntoBlock;
 
     public readonly int Count => _count;
 
@@ -48,14 +51,27 @@ internal unsafe struct KeyPage
     /// </summary>
     public static KeyPage* Allocate(int count, int expiring)
     {
-        var capacity = Capacities(count);
-        var expiryCapacity = expiring == 0 ? 0 : Math.Min(capacity, Capacities(expiring));
-        var page = (KeyPage*)NativeMemory.Alloc(BytesFor(capacity, expiryCapacity));
-        page->_version = 0;
-        page->_count = 0;
-        page->_capacity = capacity;
-        page->_expiryCapacity = expiryCapacity;
+        var header = HeaderFor(count, expiring);
+        var page = (KeyPage*)NativeMemory.Alloc(header.Bytes);
+        *page = header;
         return page;
+    }
+
+    /// <summary>That of an empty page with room for those entries and expiry times.</summary>
+    public static KeyPage HeaderFor(int count, int expiring, int wordsIntoBlock = 0) => new()
+    {
+        _capacity = Capacities(count),
+        _expiryCapacity = checked((ushort)(expiring == 0 ? 0 : Math.Min(Capacities(count), Capacities(expiring)))),
+        _wordsIntoBlock = checked((ushort)wordsIntoBlock),
+    };
+
+    /// <summary>Takes null too. Writer only.</summary>
+    public static void Free(KeyPage* page)
+    {
+        if (page == null || page->_wordsIntoBlock == 0)
+            NativeMemory.Free(page);
+        else
+            PackedPages.Release((long*)page - page->_wordsIntoBlock);
     }
 
     private static int Capacities(int count) => (count + Math.Max(0, (count - 32) / 16) + CapacityStep) / CapacityStep * CapacityStep;

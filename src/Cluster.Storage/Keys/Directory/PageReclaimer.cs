@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Cluster.Storage.Keys;
 
 /// <summary>
@@ -54,7 +52,7 @@ internal sealed unsafe class PageReclaimer(EpochDomain epochs)
             _retired.Dequeue();
             var page = (KeyPage*)retired.Page;
             PendingBytes -= (long)page->Bytes;
-            NativeMemory.Free(page);
+            KeyPage.Free(page);
         }
     }
 
@@ -69,7 +67,7 @@ internal sealed unsafe class PageReclaimer(EpochDomain epochs)
             var end = Math.Min(KeyTable.Buckets(table), next + buckets);
             buckets -= (int)(end - next);
             for (; next < end; next++)
-                NativeMemory.Free((void*)KeyTable.Slot(table, next));
+                KeyPage.Free((KeyPage*)KeyTable.Slot(table, next));
 
             if (next == KeyTable.Buckets(table))
             {

@@ -7,7 +7,7 @@ namespace Cluster.Storage.Keys.Merge;
 /// Chooses what to merge, based on estimates. Every plan makes progress: it removes dead bytes, or it rewrites an old file so that
 /// tombstones can later be dropped. A file is clean of a tombstone's key once it has been written after that tombstone.
 /// </summary>
-internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState state, TimeProvider time, SpaceGuard? space)
+internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState state, TimeProvider time, SpaceGuard? space, LogRest rest)
 {
     /// <summary>A data file smaller than the target size divided by this is included in its neighbours' merge.</summary>
     private const int SmallShare = 4;
@@ -26,6 +26,9 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
 
     /// <summary>Even a full disk is no reason to merge for less.</summary>
     private const int ShortageBytes = 256 << 10;
+
+    /// <summary>A log at rest ends its segments early for this much garbage. Otherwise that would stay until clients write again.</summary>
+    private const int RestingBytes = 32 << 20;
 
     /// <summary>How long the computed pressure is cached.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromMilliseconds(200);
@@ -48,15 +51,18 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     public bool IsLogShortLived => time.GetTimestamp() < Volatile.Read(ref _shortLivedUntil);
 
     /// <summary>The active segment and the newest sealed one are never released, and one of them is worth it. Any thread.</summary>
-    public bool HasGarbageAtEnd =>
-        log.Segments.TakeLast(2).Any(segment => DeadBytes(segment) > Math.Max(ShortageBytes, GarbageMax * segment.WrittenBytes));
+    public bool HasGarbageAtEnd => (log.Shortage is not null || rest.IsResting) && log.Segments.TakeLast(2).Any(segment =>
+        DeadBytes(segment) > Math.Max(log.Shortage is null ? RestingBytes : ShortageBytes, GarbageMax * segment.WrittenBytes));
 
     private FileUsage Usage => state.Directory.Usage!;
 
     /// <summary>While writes wait for space, much less garbage is worth a merge.</summary>
     private double GarbageMax => space?.Shortage is null ? options.Ratio : options.Ratio / 4;
 
-    private long MinBytes => space?.Shortage is null ? options.MinBytes : Math.Min(options.MinBytes, ShortageBytes);
+    /// <summary>At rest, no further log will make a remainder large enough.</summary>
+    private long MinBytes => Math.Min(
+        options.MinBytes,
+        space?.Shortage is not null ? ShortageBytes : rest.IsResting ? Math.Max(RestingBytes, options.MinBytes / 2) : long.MaxValue);
 
     /// <summary>
     /// The dead fraction of the mergeable bytes, a measure of urgency. Refreshed periodically, because writes continue during a merge.

@@ -65,13 +65,13 @@ internal sealed class MergeWorker : IStorageParticipant
     private long _bytesWritten;
     private long _bytesReplaced;
 
-    public MergeWorker(ShardStoreOptions options, ShardLog log, KeyState state)
+    public MergeWorker(ShardStoreOptions options, ShardLog log, KeyState state, LogRest rest)
     {
         _options = options;
         _log = log;
         _state = state;
         _lane = options.Log.Environment.Scheduler.AssignBackground();
-        _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time, options.Log.Environment.Space);
+        _policy = new MergePolicy(options.Merge, log, state, options.Log.Environment.Time, options.Log.Environment.Space, rest);
         _damage = new DamageRewrite(options.Log, log, state);
         _throttle = new MergeThrottle(options.Log.Environment.Time, options.Merge);
         // After recovery the directory already points into the manifest's files.

@@ -7,7 +7,11 @@ using Cluster.Storage.Keys;
 namespace Cluster.Actors.Moves;
 
 /// <summary>The copy cannot go on, but a new attempt may succeed.</summary>
-internal sealed class CopyBrokenException(string message) : Exception(message);
+internal sealed class CopyBrokenException(string message) : Exception(message)
+{
+    /// <summary>Only the attempt has failed. The next one may keep what the children have.</summary>
+    public bool KeepsCopy { get; init; }
+}
 
 /// <summary>
 /// Turns the parents' key operations into those of the children, for one attempt (docs/design/moves.md#the-copy).
@@ -24,7 +28,11 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
 
     private readonly Dictionary<PageOwner, (short Child, byte Database)> _owners = [];
     private readonly Dictionary<int, List<ArrayBufferWriter<byte>>> _parts = [];
+    private readonly Dictionary<int, int[]> _childrenOf = [];
     private readonly SpaceKeys _keys = new();
+
+    /// <summary>The children may have pages of owners that this attempt has not met yet.</summary>
+    public bool IsResumed { get; set; }
 
     private SystemKeyMove System => field ??= new SystemKeyMove(map, this, copiesCode);
 
@@ -38,6 +46,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
             var group = groups.Slice(sizeof(int), length);
             groups = groups[(sizeof(int) + length)..];
             for (var rest = group; TryTake(ref rest, out var operation);) NoteHead(parent, operation);
+            if (IsResumed && isLog && MayRenameApart(group))
+                throw new CopyBrokenException("a client has changed a large value together with a key that would be in another shard");
             for (var rest = group; TryTake(ref rest, out var operation);) Add(parent, operation, isLog);
         }
     }
@@ -46,7 +56,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
     public void Wipe(int child, ReadOnlySpan<byte> scanned)
     {
         for (var rest = scanned[sizeof(int)..]; TryTake(ref rest, out var operation);)
-            if (!operation.Key.SequenceEqual(MoveMark.Key)) Delete(child, operation.Key);
+            if (!IsOfMove(operation.Key)) Delete(child, operation.Key);
     }
 
     /// <summary>The parts for each child since the last call.</summary>
@@ -89,10 +99,26 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
             ? owner with { Number = owner.Number | ((uint)(parent + 1) << CountBits) }
             : owner;
 
+    private static bool IsOfMove(ReadOnlySpan<byte> key) => key.SequenceEqual(MoveMark.Key) || key.SequenceEqual(CopyPositions.Key);
+
     private static bool IsHead(in KeyOperationView operation) =>
         KeyTags.HasPages(operation.Tag) && operation.Database != DatabaseTable.None;
 
     private int ChildOf(in KeyOperationView operation) => map.Finished.ShardOf(operation.Database, SpaceKeys.NameOf(operation.Key));
+
+    /// <summary>The pages of its head would stay behind in another child.</summary>
+    private bool MayRenameApart(ReadOnlySpan<byte> record)
+    {
+        var (hasHead, isApart, first) = (false, false, (int?)null);
+        while (TryTake(ref record, out var operation))
+        {
+            if (PageKey.Is(operation.Key) || SystemKeys.Contains(operation.Key) || operation.Database == DatabaseTable.None) continue;
+            hasHead |= IsHead(operation);
+            isApart |= (first ??= ChildOf(operation)) != ChildOf(operation);
+        }
+
+        return hasHead && isApart;
+    }
 
     private void NoteHead(int parent, in KeyOperationView operation)
     {
@@ -116,7 +142,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
         }
         else if (SystemKeys.Contains(key))
         {
-            if (!key.SequenceEqual(MoveMark.Key)) System.Change(parent, key, operation.Value, operation.Kind == KeyOperationKind.Put);
+            if (!IsOfMove(key)) System.Change(parent, key, operation.Value, operation.Kind == KeyOperationKind.Put);
         }
         else if (operation.Database != DatabaseTable.None)
         {
@@ -138,14 +164,30 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
         }
 
         var owner = Renumbered(parent, stored[PageOwnerOffset..]);
-        if (!_owners.TryGetValue(owner, out var home)) return;
         var key = new PageKey(owner, BinaryPrimitives.ReadUInt32LittleEndian(stored[^sizeof(uint)..]));
+        if (!_owners.TryGetValue(owner, out var home))
+        {
+            if (IsResumed && isLog) Withdraw(parent, operation, owner, key.Span);
+            return;
+        }
+
         var value = Write(home.Child, operation, key.Span);
         if (operation.HasExpiry) SpaceKeys.WriteHeader(home.Database, value); // A timer names its key.
         if (!PageKey.IsMarker(stored) || value.IsEmpty) return;
         // The child sweeps the pages that it has got.
         owner.Write(value);
         _owners.Remove(owner);
+    }
+
+    /// <summary>M35: any child may have an older copy of the page. If the owner lives, the scan brings the page again.</summary>
+    private void Withdraw(int parent, in KeyOperationView operation, PageOwner owner, scoped ReadOnlySpan<byte> key)
+    {
+        if (!_childrenOf.TryGetValue(parent, out int[]? children)) _childrenOf[parent] = children = [.. map.ChildrenOf(parent)];
+        foreach (int child in children)
+        {
+            if (!PageKey.IsMarker(key)) Write(child, KeyOperationKind.Delete, key, default, 0, 0);
+            else if (operation.Kind == KeyOperationKind.Put) owner.Write(Write(child, operation, key));
+        }
     }
 
     private Span<byte> Write(int child, in KeyOperationView like, scoped ReadOnlySpan<byte> key) =>

@@ -37,6 +37,7 @@ internal static class MarkRules
     private static MoveMark? OfChild(MoveMark now, MoveMark wanted, long lsn) => (now.Phase, wanted.Phase) switch
     {
         (MovePhase.None or MovePhase.Filling, MovePhase.Filling) when wanted.Attempt > now.Attempt && wanted.Sequence == 0 => wanted,
+        (MovePhase.Filling, MovePhase.Filling) when wanted.Attempt > now.Attempt && wanted.Sequence == 1 => wanted, // It keeps its keys.
         (MovePhase.Filling, MovePhase.Filling) when wanted.Attempt == now.Attempt && wanted.Sequence == now.Sequence + 1 => wanted,
         (MovePhase.Filling, MovePhase.Ready) when wanted.Attempt == now.Attempt => wanted with { Sequence = lsn },
         (MovePhase.Ready, MovePhase.Open) => now with { Phase = MovePhase.Open },

@@ -67,7 +67,8 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     {
         var journal = new ShardJournal(_log, first.Map.Parents[0]);
         var client = _driver?.Client ?? new MoveClient(shards.Router, node.Time, static next => Task.Run(next)) { Journal = journal };
-        var settings = MoveSettings.Default with { CopiesCode = node.Topology!.Content.Level < FeatureLevels.ClusterState };
+        bool isLevel8 = node.Topology!.Content.Level >= FeatureLevels.ClusterState;
+        var settings = MoveSettings.Default with { CopiesCode = !isLevel8, Resumes = isLevel8 };
         var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, journal) { RecordReason = RecordAsync };
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(

@@ -1,14 +1,17 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using Cluster.Actors.Topology;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Moves;
 
 /// <summary>
-/// One attempt to fill the children, up to the pause of the parents (docs/design/moves.md#the-copy). A crash leaves nothing to resume.
+/// One attempt to fill the children, up to the pause of the parents (docs/design/moves.md#the-copy).
 /// Invariants:
 /// I1 A scanned key is at least as new as the replay's position, and is written before any later record. So the last write of a key wins.
 /// I2 Pages are scanned only after the replay has passed the scan of the heads. A live head that the scan has missed is in those records.
+/// I3 M35 holds after every part. Positions are stored only once all children have what was replayed up to them, and the positions that
+///    this attempt begins at are stored before it replays anything. So a crash at any point leaves a copy that the next attempt may keep.
 /// </summary>
 /// <param name="begun">The first parent's mark.</param>
 internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, MoveMark begun)
@@ -26,16 +29,31 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     private long _scannedBytes;
     private long? _pausedAt;
 
+    /// <summary>The newest positions for the first child. Null while none may be stored.</summary>
+    private long[]? _noted;
+
+    /// <summary>The scan may meet many keys that the children have.</summary>
+    private bool _scansAgain;
+
     /// <summary>Returns when all parents are paused, and the children have their keys.</summary>
-    public async Task RunAsync()
+    /// <param name="resumes">Keeps what earlier attempts have copied, if they have left their positions.</param>
+    public async Task RunAsync(bool resumes)
     {
         var moving = await MarkParentsAsync(MovePhase.Moving).ConfigureAwait(false);
-        for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = moving[i].Mark.Sequence;
+        long[]? kept = resumes && settings.Resumes
+            ? CopyPositions.In((await AskAsync(map.Children[0], new MoveRequest(MoveStep.ReadPositions)).ConfigureAwait(false)).Body.Span)
+            : null;
+        _sorter.IsResumed = _scansAgain = kept is not null;
+        if (kept is not null) client.Journal?.Info("move {Move} keeps the keys that it has copied", begun.Move);
+        for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = kept?[i] ?? moving[i].Mark.Sequence;
         foreach (int child in map.Children) await WipeAsync(child).ConfigureAwait(false);
+        _noted = settings.Resumes ? [] : null;
+        NotePositions();
+        await WriteAsync().ConfigureAwait(false); // I3
         foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
         await AwaitArchiveAsync().ConfigureAwait(false);
 
-        _pausedAt = client.Time.GetTimestamp();
+        (_pausedAt, _noted) = (client.Time.GetTimestamp(), null);
         var paused = await MarkParentsAsync(MovePhase.Paused).ConfigureAwait(false);
         await ReplayAllAsync().ConfigureAwait(false);
         for (int i = 0; i < paused.Length; i++) await ReplayAsync(map.Parents[i], paused[i].Mark.Sequence).ConfigureAwait(false);
@@ -54,9 +72,11 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         return replies;
     }
 
+    /// <summary>System keys go in any case, because the sorter numbers and merges some of them in memory.</summary>
     private async Task WipeAsync(int child)
     {
-        _children[child] = await MarkAsync(child, new MoveMark(MovePhase.Filling, begun.Move, begun.Attempt)).ConfigureAwait(false);
+        var first = new MoveMark(MovePhase.Filling, begun.Move, begun.Attempt, Sequence: _sorter.IsResumed ? 1 : 0);
+        _children[child] = await MarkAsync(child, first).ConfigureAwait(false);
         for (var cursor = new CopyCursor(CopyCursor.SystemKeys); cursor.Directory == CopyCursor.SystemKeys;)
         {
             var scan = new MoveRequest(MoveStep.Scan, default, _children[child].Lsn, cursor, settings.PartBytes);
@@ -73,8 +93,11 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         {
             var scan = new MoveRequest(MoveStep.Scan, default, _replayed[parent], cursor, settings.PartBytes);
             var found = await AskAsync(parent, scan).ConfigureAwait(false);
+            _scansAgain |= settings.Resumes && cursor.Epoch != 0 && found.Cursor.Epoch != 0 && found.Cursor.Epoch != cursor.Epoch;
+            if (_scansAgain) await WriteAsync().ConfigureAwait(false);
             _sorter.Add(parent, found.Body.Span, isLog: false);
             _scannedBytes += found.Body.Length;
+            if (_scansAgain) await WriteAsync(MoveStep.AddMissing).ConfigureAwait(false);
             cursor = found.Cursor;
             if (found.Body.Length <= sizeof(int) && cursor.Directory != CopyCursor.Pages) continue;
             await CatchUpAsync().ConfigureAwait(false);
@@ -133,31 +156,49 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
 
     private void Take(int parent, MoveReply read)
     {
-        if (read.Mark.Attempt != begun.Attempt) throw new CopyBrokenException($"shard {parent} is in another attempt");
+        if (read.Mark.Attempt != begun.Attempt) throw InAnotherAttempt(parent);
         _sorter.Add(parent, read.Body.Span, isLog: true);
         _replayed[parent] = read.Number;
     }
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(MoveStep step = MoveStep.Mark)
     {
         var taken = _sorter.Take();
-        var replies = await Task.WhenAll(taken.Select(of => WriteAsync(of.Child, of.Parts, _children[of.Child]))).ConfigureAwait(false);
+        var writing = taken.Select(of => WriteAsync(of.Child, of.Parts, _children[of.Child], step));
+        var replies = await Task.WhenAll(writing).ConfigureAwait(false);
         for (int i = 0; i < taken.Length; i++) _children[taken[i].Child] = replies[i];
+        NotePositions();
     }
 
-    private async Task<MoveReply> WriteAsync(int child, List<ArrayBufferWriter<byte>> parts, MoveReply last)
+    /// <summary>What a child has left out does not count against the rate.</summary>
+    private async Task<MoveReply> WriteAsync(int child, List<ArrayBufferWriter<byte>> parts, MoveReply last, MoveStep step)
     {
         foreach (var part in parts)
-            last = await MarkAsync(child, last.Mark with { Sequence = last.Mark.Sequence + 1 }, part.WrittenMemory).ConfigureAwait(false);
+        {
+            var next = last.Mark with { Sequence = last.Mark.Sequence + 1 };
+            last = await MarkAsync(child, next, part.WrittenMemory, step).ConfigureAwait(false);
+            if (step == MoveStep.AddMissing) Interlocked.Add(ref _scannedBytes, -BinaryPrimitives.ReadInt32LittleEndian(last.Body.Span));
+        }
+
         return last;
     }
 
-    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, ReadOnlyMemory<byte> body = default)
+    /// <summary>I3: the children have all that was sorted. The positions go out with the next parts.</summary>
+    private void NotePositions()
     {
-        var reply = await AskAsync(shard, new MoveRequest(MoveStep.Mark, mark, Body: body)).ConfigureAwait(false);
+        if (_noted is null) return;
+        long[] now = [.. map.Parents.Select(parent => _replayed[parent])];
+        if (!_noted.AsSpan().SequenceEqual(now)) _sorter.Put(map.Children[0], CopyPositions.Key, CopyPositions.ValueOf(_noted = now));
+    }
+
+    private static CopyBrokenException InAnotherAttempt(int shard) => new($"shard {shard} is in another attempt") { KeepsCopy = true };
+
+    private async Task<MoveReply> MarkAsync(int shard, MoveMark mark, ReadOnlyMemory<byte> body = default, MoveStep step = MoveStep.Mark)
+    {
+        var reply = await AskAsync(shard, new MoveRequest(step, mark, Body: body)).ConfigureAwait(false);
         bool isTaken = (reply.Mark.Phase, reply.Mark.Move, reply.Mark.Attempt) == (mark.Phase, mark.Move, mark.Attempt)
             && (mark.Phase != MovePhase.Filling || reply.Mark.Sequence == mark.Sequence);
-        return isTaken ? reply : throw new CopyBrokenException($"shard {shard} is in another attempt");
+        return isTaken ? reply : throw InAnotherAttempt(shard);
     }
 
     private async Task<MoveReply> AskAsync(int shard, MoveRequest request)
@@ -172,6 +213,6 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     {
         if (layout().Cancellation is { Length: > 0 } reason) throw new MoveRefusedException(reason);
         if (_pausedAt is { } pause && client.Time.GetElapsedTime(pause) > PauseMax)
-            throw new CopyBrokenException("a shard has not answered during the pause");
+            throw new CopyBrokenException("a shard has not answered during the pause") { KeepsCopy = true };
     }
 }

@@ -13,6 +13,9 @@ namespace Cluster.Actors.Moves;
 /// <param name="CopiesCode">Each shard needs its own scripts and functions, as below feature level 8.</param>
 internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause, bool CopiesCode = false)
 {
+    /// <summary>An attempt may keep the keys that earlier ones have copied. It needs feature level 8.</summary>
+    public bool Resumes { get; init; }
+
     public static MoveSettings Default { get; } = new(512 << 10, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
 }
 
@@ -42,19 +45,21 @@ internal sealed class MoveDriver(
     public async Task<string?> RunAsync()
     {
         string reason = "it was cancelled before its driver changed";
-        int attempts = 1;
+        var (attempts, resumes) = (1, true);
         var first = await BeginAttemptAsync().ConfigureAwait(false);
         while (first.Mark is { Phase: MovePhase.Moving or MovePhase.Paused } begun && begun.Move == map.Moves)
         {
             string? refusal = null;
+            begun = begun with { Phase = MovePhase.Moving };
             try
             {
-                await new MoveCopy(client, map, layout, settings, begun with { Phase = MovePhase.Moving }).RunAsync().ConfigureAwait(false);
+                await new MoveCopy(client, map, layout, settings, begun).RunAsync(resumes).ConfigureAwait(false);
                 first = await MarkAsync(map.Parents[0], begun with { Phase = MovePhase.Sealed }).ConfigureAwait(false);
                 if (first.Mark.Phase is MovePhase.Sealed or MovePhase.Open) break;
             }
             catch (CopyBrokenException broken)
             {
+                resumes = broken.KeepsCopy;
                 if (attempts++ < AttemptsMax) journal.Info("move {Move} begins its copy again: {Cause}", map.Moves, broken.Message);
                 else refusal = $"its copy has broken {AttemptsMax} times: {broken.Message}";
             }
@@ -63,6 +68,10 @@ internal sealed class MoveDriver(
                 refusal = refused.Message;
             }
 
+            // A driver that has been replaced may have met only the effects of that. The repeated mark changes nothing.
+            if (refusal is not null && layout().Cancellation.Length == 0
+                && (await MarkAsync(map.Parents[0], begun).ConfigureAwait(false)).Mark.Attempt != begun.Attempt)
+                refusal = null;
             reason = refusal ?? reason;
             var recording = refusal is null || layout().Cancellation.Length > 0 ? Task.CompletedTask : RecordReason(refusal);
 

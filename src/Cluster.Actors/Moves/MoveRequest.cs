@@ -18,6 +18,12 @@ internal enum MoveStep : byte
 
     /// <summary>Asks a child whether the archive has its log, and whether all its voters have the copy.</summary>
     AskArchive = 4,
+
+    /// <summary>Like <see cref="Mark"/>, but the child leaves out the keys and pages that it has. From feature level 8.</summary>
+    AddMissing = 5,
+
+    /// <summary>Returns the <see cref="CopyPositions"/> as a scan would, if the child has them. From feature level 8.</summary>
+    ReadPositions = 6,
 }
 
 /// <summary>What a scan returns next. The directories are the databases, then these two.</summary>
@@ -67,6 +73,7 @@ internal sealed record MoveRequest(
 /// <param name="Lsn">After a mark, the end of the log. After a read, the commit. For AskArchive, 1 if a voter lacks the copy.</param>
 /// <param name="Number">After a mark, the keys of all databases. After ReadLog, the last record read. For AskArchive, 1 if it has.</param>
 /// <param name="Objection">Why a parent's clients would suffer from the move, or empty.</param>
+/// <param name="Body">For AddMissing, how many bytes were left out.</param>
 internal sealed record MoveReply(
     MoveMark Mark, long Lsn, long Number, CopyCursor Cursor = default, string Objection = "", ReadOnlyMemory<byte> Body = default)
 {

@@ -51,6 +51,17 @@ public sealed class MarkRulesTests
     }
 
     [Fact]
+    public void A_later_attempt_begins_in_a_child_with_a_wipe_or_with_part_one()
+    {
+        var now = new MoveMark(MovePhase.Filling, Move, Attempt: 10, Sequence: 4);
+
+        var taken = Enumerable.Range(0, 8).Where(at => MarkRules.Next(now, now with { Attempt = 11, Sequence = at }, Move, Lsn) != null);
+
+        Assert.Equal([0, 1], taken);
+        Assert.Null(MarkRules.Next(now with { Phase = MovePhase.Ready }, now with { Attempt = 11, Sequence = 1 }, Move, Lsn));
+    }
+
+    [Fact]
     public void The_golden_mark_is_read_and_written_unchanged()
     {
         byte[] golden = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "move-mark-v1.value"));

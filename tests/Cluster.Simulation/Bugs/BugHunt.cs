@@ -37,7 +37,7 @@ internal static class BugHunt
         options =
             Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
         options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
-        options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
+        options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false, ResumesCopies = false };
         options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Actors.Moves;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Storage;
@@ -45,6 +46,8 @@ internal sealed class SeenRecord
         var rest = Operations.AsSpan();
         for (; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
+            if (operation.Key.SequenceEqual(CopyPositions.Key))
+                continue;
             byte[]? value = operation.Kind == KeyOperationKind.Put ? operation.Value.ToArray() : null;
             if (operation.Key.SequenceEqual(MoveMark.Key))
                 Mark = MoveMark.Read(operation.Value);

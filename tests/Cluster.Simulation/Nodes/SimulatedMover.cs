@@ -35,6 +35,7 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
     {
         world.Coverage.CopiesBroken += template.Contains("again", StringComparison.Ordinal) ? 1 : 0;
+        world.Coverage.CopiesResumed += template.Contains("keeps the keys", StringComparison.Ordinal) ? 1 : 0;
         world.Trace(Node, $"{ShardJournal.TextOf(template, fields)}");
     }
 

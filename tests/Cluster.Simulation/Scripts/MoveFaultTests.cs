@@ -51,6 +51,35 @@ public sealed class MoveFaultTests
     });
 
     [Fact]
+    public void The_next_driver_writes_only_the_keys_that_the_children_lack() =>
+        Script.Run(WithMoves with { ResumesCopies = true }, script =>
+        {
+            BeginSplit(script, bytesPerSecond: 3000);
+            var (world, driver) = (script.World, script.Leader.Node);
+            script.Until(() => CopiedKeys() >= 30);
+            Assert.InRange(CopiedKeys(), 30, 59);
+
+            Script.Crash(driver, losesPower: true);
+
+            AwaitFinish(script);
+            Assert.True(world.Coverage is { Drivers: > 1, CopiesResumed: > 0 }, world.Coverage.ToString());
+            Assert.Equal(60, CopiedKeys());
+            script.Open(driver);
+
+            int CopiedKeys()
+            {
+                int keys = 0;
+                foreach (var child in world.Shards[1..])
+                {
+                    for (var record = child.Checker.Committed.Last; !record.Lsn.IsNone; record = record.Previous)
+                        keys += record.Changes.Count;
+                }
+
+                return keys;
+            }
+        });
+
+    [Fact]
     public void A_driver_whose_replica_is_closed_does_not_keep_breaking_the_copy_of_the_next() => Script.Run(WithMoves, script =>
     {
         BeginSplit(script, bytesPerSecond: 3000);

@@ -50,7 +50,7 @@ internal sealed class Coverage
 
     // Moves.
     public long MovesFinished, MovesCancelled, Joins, Drivers, CopiesBroken, PausesUndone, KeysMoved, BatchesResubmitted, SessionsMoved;
-    public long MovesWithoutSpace, ParentsReleased;
+    public long MovesWithoutSpace, ParentsReleased, CopiesResumed;
     public long Renames, RestoresBeforeMove, RestoresAfterMove;
 
     // Leadership and membership.

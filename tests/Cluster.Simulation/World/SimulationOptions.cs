@@ -93,6 +93,9 @@ internal sealed record SimulationOptions
     /// <summary>A list with pages is renamed while a move scans its shard. Null: in half of the runs with moves.</summary>
     public bool? Renames { get; init; }
 
+    /// <summary>An attempt of a move keeps what earlier ones have copied, as from feature level 8. Null: in six of seven runs.</summary>
+    public bool? ResumesCopies { get; init; }
+
     /// <summary>Slots of change feeds come and go. Such a run has moves.</summary>
     public bool HasFeeds { get; init; }
 

@@ -67,7 +67,7 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
             Marks = topology.Content.Life?.Marks ?? [],
             Roster = Roster.Of(topology),
             IsStoredAlone = topology.IsStoredAlone,
-            // A new leader of a move's first parent would begin the copy again.
+            // A new leader of a move's first parent may have to scan it again.
             SkipsPreferred = shard == ShardId.Meta
                 ? !nodes.IsEmpty && !topology.IsUp(nodes[0])
                 : topology.Content.Layout?.Map.Parents is [var first, ..] && first == shard,

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Moves;
 using Cluster.Actors.Shards.Core;
@@ -89,7 +90,7 @@ internal sealed class MoveKeeper(
         {
             batch.Reject("MISCONF a disk has no room for the copy: free some space, or split one shard at a time"u8);
         }
-        else if (request.Step == MoveStep.Mark)
+        else if (request.Step is MoveStep.Mark or MoveStep.AddMissing)
         {
             Take(batch, request, mark, now);
         }
@@ -165,8 +166,8 @@ internal sealed class MoveKeeper(
 
     private void Take(CommandBatch batch, MoveRequest request, MoveMark mark, long now)
     {
-        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next
-            && !TryAppend(batch, next, request.Body, now))
+        var body = request.Step == MoveStep.AddMissing ? MissingOf(request.Body.Span) : request.Body;
+        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next && !TryAppend(batch, next, body, now))
         {
             batch.Complete();
             return;
@@ -174,9 +175,25 @@ internal sealed class MoveKeeper(
 
         long keys = 0;
         for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
-        byte[]? bequest = gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
-        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, bequest).SetIn(batch);
+        byte[]? told = gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
+        if (request.Step == MoveStep.AddMissing)
+            BinaryPrimitives.WriteInt32LittleEndian(told = new byte[sizeof(int)], request.Body.Length - body.Length);
+        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, told).SetIn(batch);
         waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
+    }
+
+    /// <summary>M35: a key or page that this child has is right, or the replay will change it.</summary>
+    private ReadOnlyMemory<byte> MissingOf(ReadOnlySpan<byte> scanned)
+    {
+        using var to = new WireWriter(scanned.Length);
+        for (; KeyOperationView.TryParse(scanned, out var one); scanned = scanned[one.Length..])
+        {
+            if (one.Kind != KeyOperationKind.Put || SystemKeys.Contains(one.Key) || !_store.Find(one.Key).Found)
+                to.Raw(scanned[..one.Length]);
+        }
+
+        to.Raw(scanned); // A malformed rest is refused with the part.
+        return to.ToArray();
     }
 
     /// <summary>What the children need of a parent. It is final at the seal, so it includes the pending records.</summary>

@@ -52,6 +52,8 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
     {
         var read = new MoveRead(store, request, mailbox) { Through = request.Lsn };
         if (request.Step == MoveStep.Scan) read.TakeKeys(request);
+        if (request.Step == MoveStep.ReadPositions && store.FindCommitted(CopyPositions.Key) is { Found: true } positions)
+            read.Pin(positions.Location);
         return read;
     }
 

@@ -43,7 +43,7 @@ internal sealed class ReplicaParts
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
         DirectReads = new DirectReadGate(context, services, Freshness, MoveGate);
         Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, journal);
-        Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal), Bookmarks);
+        Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, journal, context.Store.Memory), Bookmarks);
         Status = new StatusPublisher(context, Registry, Resync, services.Directory);
         Parking = new ReplicaParking(context, services.Parking, Registry, Freshness);
 

@@ -20,9 +20,11 @@ public sealed record ResyncReport(Guid Source, string Cause, long BytesReceived,
 /// F1 Only the one running worker uses the storage engine's receiver.
 /// F2 Chunks of an older stream are ignored. A new stream starts at the receiver's position.
 /// F3 The shard's folder is not touched here. Only <see cref="Reopening"/> replaces it, and only with a verified snapshot.
+/// F4 Waiting chunks are leased. One without room is dropped like a lost one, unless none waits. So the transfer always advances.
 /// A crash leaves the incoming folder. The next fetch resumes it, or keeps the files that another snapshot shares with it.
 /// </remarks>
-internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IShardMailbox mailbox, IShardJournal journal) : IBlockingWork
+internal sealed class SnapshotFetch(
+    LocalShard local, ShardServices services, IShardMailbox mailbox, IShardJournal journal, MemoryBudget budget) : IBlockingWork
 {
     /// <summary>A source that sends nothing for this long is asked again, from the receiver's position.</summary>
     private const long SilenceMicros = 2_000_000;
@@ -51,6 +53,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     private bool _active;
 
     // Under the lock.
+    private readonly MemoryLease _memory = new(budget);
     private Guid _source;
     private long _stream;
     private long _commit;
@@ -117,7 +120,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     {
         lock (_gate)
         {
-            if (!_active || from != _source || answer.Stream != _stream || _waitingBytes > WaitingBytesMax)
+            if (!_active || from != _source || answer.Stream != _stream || !TryHold(answer))
             {
                 answer.Release();
                 return;
@@ -130,7 +133,6 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
             case SnapshotOutcome.Chunk:
                 local.ResyncBackOff.Cancel();
                 _uncounted += answer.Chunk!.Length;
-                Interlocked.Add(ref _waitingBytes, answer.Chunk!.Length);
                 _chunks.Enqueue(answer);
                 Schedule();
                 break;
@@ -174,6 +176,21 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
     public void Hurry(long now)
     {
         if (_active && _askAt != long.MaxValue) _askAt = now;
+    }
+
+    /// <summary>F4. Under the lock.</summary>
+    private bool TryHold(SnapshotAnswer answer)
+    {
+        if (answer.Outcome != SnapshotOutcome.Chunk) return true;
+        long bytes = _waitingBytes + answer.Chunk!.Length;
+        if (_waitingBytes > 0 && (bytes > WaitingBytesMax || !_memory.TryCover(bytes))) return false;
+        _waitingBytes = bytes;
+        return true;
+    }
+
+    private void NoteTaken(SnapshotAnswer answer)
+    {
+        lock (_gate) _memory.ShrinkTo(_waitingBytes -= answer.Chunk!.Length);
     }
 
     private void Ask(Guid source, Lsn commit, bool restart, long now)
@@ -278,7 +295,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
 
             if (ask && !_complete) AskNow(restart);
             if (!_chunks.TryDequeue(out var answer)) break;
-            Interlocked.Add(ref _waitingBytes, -answer.Chunk!.Length);
+            NoteTaken(answer);
             try
             {
                 if (!_complete && answer.Stream == _streamServed && _receiver is not null) Take(answer);
@@ -397,7 +414,7 @@ internal sealed class SnapshotFetch(LocalShard local, ShardServices services, IS
         _receiver = null;
         while (_chunks.TryDequeue(out var answer))
         {
-            Interlocked.Add(ref _waitingBytes, -answer.Chunk!.Length);
+            NoteTaken(answer);
             answer.Release();
         }
     }

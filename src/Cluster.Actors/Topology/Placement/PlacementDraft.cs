@@ -17,6 +17,8 @@ internal sealed class DraftShard
 
     public required bool IsSettled { get; init; }
 
+    public required long KeyBytes { get; init; }
+
     public MoveReason? Reason { get; set; }
 
     /// <summary>This plan moves one of its replicas.</summary>
@@ -37,6 +39,7 @@ internal sealed class PlacementDraft
     private readonly Guid[] _ids;
     private readonly int[] _regions;
     private readonly int[] _open;
+    private readonly long[] _spareBytes;
     private readonly int _nodes;
     private readonly PlannerInput _input;
 
@@ -56,6 +59,7 @@ internal sealed class PlacementDraft
         Loads = new int[_ids.Length];
         Leads = new int[_ids.Length];
         _open = new int[_ids.Length];
+        _spareBytes = [.. ordered.Select(n => n.SpareKeyBytes ?? long.MaxValue)];
         Shards = [.. input.Shards.OrderBy(s => s.Shard).Select(Take)];
     }
 
@@ -87,6 +91,9 @@ internal sealed class PlacementDraft
     /// <summary>PlacementPlanner.P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;
 
+    /// <summary>PlacementPlanner.P5. The replicas that are on their way to the node count in full.</summary>
+    public bool Fits(DraftShard shard, int to) => shard.KeyBytes == 0 || shard.KeyBytes <= _spareBytes[to];
+
     /// <summary>
     /// The change in the sum of squares per region if <paramref name="to"/> replaces <paramref name="from"/> (-1: no node).
     /// </summary>
@@ -104,15 +111,15 @@ internal sealed class PlacementDraft
         return _regions[from] == _regions[to] ? 0 : 2 * there + 1 - (2 * here - 1);
     }
 
-    /// <summary>The best node for a new replica: least used region first, then lowest load. Returns -1 if there is none.</summary>
+    /// <summary>The best node for a new replica: by memory, then least used region, then lowest load. -1 if there is none.</summary>
     public int BestNewcomer(DraftShard shard, int leaving)
     {
         int best = -1;
-        (int Spread, int Load) rank = default;
+        (bool IsTooSmall, int Spread, int Load) rank = default;
         for (int node = 0; node < _ids.Length; node++)
         {
             if (Standings[node] != NodeAvailability.Serving || shard.Desired.Contains(node)) continue;
-            var own = (SpreadChange(shard, leaving, node), Loads[node]);
+            var own = (!Fits(shard, node), SpreadChange(shard, leaving, node), Loads[node]);
             if (best < 0 || own.CompareTo(rank) < 0) (best, rank) = (node, own);
         }
 
@@ -166,7 +173,7 @@ internal sealed class PlacementDraft
         shard.Desired.Add(node);
         if (shard.IsLoad) Loads[node]++;
         if (shard.IsLoad && shard.Desired.Count == 1) Leads[node]++;
-        Open(node, shard.Leader);
+        Open(shard, node);
         (shard.Reason, shard.IsMoving) = (reason, true);
     }
 
@@ -181,10 +188,11 @@ internal sealed class PlacementDraft
         if (shard.Desired.Count > 0) Leads[shard.Desired[0]]++;
     }
 
-    private void Open(int to, int leader)
+    private void Open(DraftShard shard, int to)
     {
         _open[to]++;
-        if (leader >= 0 && leader != to) _open[leader]++;
+        _spareBytes[to] -= shard.KeyBytes;
+        if (shard.HasLeader && shard.Leader != to) _open[shard.Leader]++;
     }
 
     private DraftShard Take(PlannedShard shard)
@@ -196,6 +204,7 @@ internal sealed class PlacementDraft
             Voters = [.. shard.Voters.Select(IndexOf)],
             Leader = shard.Leader is { } leader ? Array.BinarySearch(_ids, leader) : -1,
             IsSettled = shard.IsSettled,
+            KeyBytes = shard.KeyBytes,
             IsLoad = shard.Shard != ShardId.Meta && !shard.IsOutgoing,
         };
         if (taken.IsLoad)
@@ -207,7 +216,7 @@ internal sealed class PlacementDraft
         // Count the moves already in progress.
         if (taken.HasLeader)
             foreach (int node in taken.Desired)
-                if (!taken.Voters.Contains(node)) Open(node, taken.Leader);
+                if (!taken.Voters.Contains(node)) Open(taken, node);
         return taken;
     }
 

@@ -11,6 +11,7 @@ namespace Cluster.Actors.Topology.Placement;
 /// P3 A replica leaves a serving node only to improve the region spread, to balance the nodes, or because it is surplus. Each such move
 /// lowers (sum of squares per region over all shards, sum of squares of replicas per node), so planning terminates.
 /// P4 Nothing is planned for a shard without a leader, because only a leader can execute a move.
+/// P5 A node without memory for a shard's keys gets its replica only if the replica needs a place and no other node has the memory.
 /// </summary>
 public static class PlacementPlanner
 {
@@ -113,7 +114,7 @@ public static class PlacementPlanner
             (int Gain, int Load, int From, int To) best = (0, 0, -1, -1);
             foreach (int from in shard.Desired)
             {
-                if (draft.BestNewcomer(shard, from) is not (var to and >= 0)) continue;
+                if (draft.BestNewcomer(shard, from) is not (var to and >= 0) || !draft.Fits(shard, to)) continue;
                 int gain = -draft.SpreadChange(shard, from, to);
                 if (gain > best.Gain || (gain == best.Gain && gain > 0 && draft.Loads[to] < best.Load))
                     best = (gain, draft.Loads[to], from, to);
@@ -143,7 +144,8 @@ public static class PlacementPlanner
                         int difference = draft.Loads[from] - draft.Loads[to];
                         if (difference <= best.Difference || draft.Standings[to] != NodeAvailability.Serving || shard.Desired.Contains(to))
                             continue;
-                        if (draft.SpreadChange(shard, from, to) <= 0 && draft.HasRoom(shard, to)) best = (difference, shard, from, to);
+                        if (draft.SpreadChange(shard, from, to) <= 0 && draft.HasRoom(shard, to) && draft.Fits(shard, to))
+                            best = (difference, shard, from, to);
                     }
                 }
             }

@@ -12,6 +12,9 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     /// <summary>The time that nodes get to report after an election.</summary>
     private const long SettleMicros = 3_000_000;
 
+    /// <summary>A node's spare memory is a reason to plan again when it changes by about this much.</summary>
+    private const long StepBytes = 8 << 20;
+
     private readonly long _awayMicros = (long)settings.DownAfter.TotalMicroseconds;
     private readonly long _replaceMicros = (long)settings.ReplaceAfter.TotalMicroseconds;
     private readonly Dictionary<Guid, long> _knownSince = [];
@@ -40,8 +43,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         foreach (var node in content.Nodes) marked = marked.WithMark(MarkOf(marked.MarkOf(node.Id), members, now, time)) ?? marked;
         if (now - _ledSince.Value < SettleMicros) return ReferenceEquals(marked, content) ? null : marked;
 
-        string nodes = string.Join(
-            ' ', content.Nodes.Select(node => $"{StandingOf(marked, node.Id, members, now, time)}{members.IsHere(node.Id, now)}"));
+        string nodes = string.Join(' ', content.Nodes.Select(node =>
+            $"{StandingOf(marked, node.Id, members, now, time)}{members.IsHere(node.Id, now)}{SpareOf(node.Id, members) / StepBytes}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
         var planned = PlacementPlanner.Plan(InputOf(marked, members, now, time));
         var next = Unpin(marked, now, members, time).WithMoves(planned) ?? marked;
@@ -49,6 +52,8 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         _done = (content, members.Version, nodes);
         return null;
     }
+
+    private static long? SpareOf(Guid node, ShardMembersMap members) => members.LastReportOf(node)?.Memory?.SpareKeyBytes();
 
     private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long time)
     {
@@ -74,14 +79,15 @@ internal sealed class PlacementSweep(MembershipSettings settings)
             shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null)
             {
                 IsOutgoing = shard != ShardId.Meta && content.Map[shard].LeftIn > 0,
+                KeyBytes = known.Leader is { } reporter ? members.LastReportOf(reporter)?.Memory?.SizeOf(shard).KeyBytes ?? 0 : 0,
             });
         }
 
-        return new PlannerInput(
-            [.. content.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, time)))],
-            shards.MoveToImmutable(),
-            content.Replicas,
-            settings.MovesPerNode);
+        var nodes = content.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, time))
+        {
+            SpareKeyBytes = SpareOf(node.Id, members),
+        });
+        return new PlannerInput([.. nodes], shards.MoveToImmutable(), content.Replicas, settings.MovesPerNode);
     }
 
     private NodeAvailability StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)

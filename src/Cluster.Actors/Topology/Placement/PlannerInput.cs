@@ -24,7 +24,11 @@ public enum NodeAvailability : byte
 }
 
 /// <param name="Region">May be empty. Nodes without a region count as one region.</param>
-public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing);
+public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing)
+{
+    /// <summary>The memory that it has to spare for the keys of further replicas. Null if it has not reported any.</summary>
+    internal long? SpareKeyBytes { get; init; }
+}
 
 /// <summary>A shard's desired placement and its reported members.</summary>
 /// <param name="Desired">The desired nodes, preferred leader first.</param>
@@ -33,9 +37,12 @@ public sealed record PlannedShard(
     int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
 {
     /// <summary>
-    /// A parent of a move, or a retired shard. It is no load for the balance and does not move for it: a new leader starts the copy again.
+    /// A parent of a move, or a retired shard. It is no load for the balance and does not move for it: a new leader may scan it again.
     /// </summary>
     internal bool IsOutgoing { get; init; }
+
+    /// <summary>The memory that a replica needs for its keys.</summary>
+    internal long KeyBytes { get; init; }
 
     /// <summary>The voters match the desired nodes, and there are no learners.</summary>
     public bool IsSettled

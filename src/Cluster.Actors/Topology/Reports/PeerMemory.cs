@@ -39,6 +39,9 @@ public sealed record MemoryReport(
         return new(budget.Plan.KeyBytesMax, budget.KeyRoom, budget.Plan.CommandBytesMax, budget.WorkBytes, [.. sizes], diskRoom, [.. used]);
     }
 
+    /// <summary>Above this a copy of further keys would make an eviction policy delete some.</summary>
+    internal long SpareKeyBytes() => KeyRoom - KeyBytesMax / 100 * (100 - ShardShares.KeyMemoryPercent);
+
     internal int DatabasesOf(int shard) => (ushort)UsedDatabases.FirstOrDefault(entry => entry >> Databases.Count == shard);
 
     internal ShardSize SizeOf(int shard) => After(shard) is { IsEmpty: false } of ? new(of[0], of[1], of[2], of[3]) : default;

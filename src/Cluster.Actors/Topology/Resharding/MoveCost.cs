@@ -35,7 +35,7 @@ internal sealed class MoveCost
             select new NodeCost(
                 node.Name, Need(children, static size => size.Bytes), report?.DiskRoom ?? long.MaxValue,
                 Need(children, static size => size.KeyBytes) + (children.Length * ReplicaBytes),
-                report is null ? long.MaxValue : MemoryRoom(report), children.Length),
+                report?.SpareKeyBytes() ?? long.MaxValue, children.Length),
         ];
     }
 
@@ -79,9 +79,6 @@ internal sealed class MoveCost
 
         void Line(string line) => text.Append(CultureInfo.InvariantCulture, $"{line}\r\n");
     }
-
-    /// <summary>Above this a copy would make an eviction policy delete keys.</summary>
-    private static long MemoryRoom(MemoryReport report) => report.KeyRoom - report.KeyBytesMax / 100 * (100 - ShardShares.KeyMemoryPercent);
 
     private static string Lacks(string node, string what, long need, long room) =>
         $"ERR {DoesNotFit}: {node} needs up to {SizeText(need)} of {what} for the copy, and has {SizeText(room)} to spare. "

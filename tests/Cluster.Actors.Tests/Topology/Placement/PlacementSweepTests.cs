@@ -18,6 +18,9 @@ public sealed class PlacementSweepTests
     private double _clockError;
     private int _deaf = -1;
 
+    /// <summary>What each node reports as its room for keys. Each shard's keys take 100 MiB.</summary>
+    private long[]? _roomMebibytes;
+
     public PlacementSweepTests()
     {
         _content = TopologyContent.Initial(
@@ -100,6 +103,25 @@ public sealed class PlacementSweepTests
         Assert.False(_content.IsPinned(0));
     }
 
+    [Fact]
+    public void The_balance_gives_a_node_only_replicas_that_it_has_memory_for()
+    {
+        _content = _content with { Placements = [.. Enumerable.Repeat<ImmutableArray<Guid>>([.. _ids[..3]], 3)] };
+        _roomMebibytes = [500, 500, 500, 99];
+        Assert.DoesNotContain(After(20, []).Placements, placement => placement.Contains(_ids[3]));
+        _roomMebibytes[3] = 150;
+        Assert.Single(After(1, []).Placements, placement => placement.Contains(_ids[3]));
+    }
+
+    [Theory, InlineData(500, 2), InlineData(0, 3)]
+    public void A_lost_replica_goes_to_a_node_with_memory_for_it_or_else_to_the_emptiest(long roomOfThird, int chosen)
+    {
+        _content = _content with { Replicas = 2, Placements = [[_ids[0], _ids[1]], [_ids[0], _ids[2]], [_ids[2], _ids[0]]] };
+        _content = _content.WithMark(new NodeMark(_ids[1], NodeDuty.GivenUp, 0))!;
+        _roomMebibytes = [0, 0, roomOfThird, 0];
+        Assert.Equal(new[] { _ids[0], _ids[chosen] }.Order(), After(20, [1]).Placements[0].Order());
+    }
+
     /// <summary>Every reachable node reports once per second, with the shards at their desired placement.</summary>
     private TopologyContent After(int seconds, int[] silent)
     {
@@ -111,7 +133,9 @@ public sealed class PlacementSweepTests
                 var led = Enumerable.Range(ShardId.Meta, 4).Where(shard => LeaderOf(shard, silent) == node)
                     .Select(shard => new LedShard(shard, 1 + i, true, _content.PlacementOf(shard), [])).ToImmutableArray();
                 ImmutableArray<Guid> unheard = node == _deaf ? [.. _ids.Where(id => id != _ids[_deaf])] : [];
-                var report = new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led, Unheard: unheard);
+                ImmutableArray<long> sizes = [.. Enumerable.Range(0, 3).SelectMany(shard => (long[])[shard, 1, 0, 1, 100 << 20])];
+                var memory = _roomMebibytes is null ? null : new MemoryReport(0, _roomMebibytes[node] << 20, 0, 0, sizes);
+                var report = new NodeReport(_ids[node], 1, _content.Epoch, 0, (long)_now, led, Unheard: unheard, Memory: memory);
                 if (_members.Admit(report, _content, Micros(_now))) _members.Take(report, Micros(_now), (_, _) => { });
             }
 

@@ -37,6 +37,7 @@ internal sealed class ConnectionSettings
         ForeignKeys = Flag("Foreign Keys");
         Pooling = Flag("Pooling") ?? true;
         Create = Flag("Create") ?? false;
+        StrictReaders = Flag("Strict Readers") ?? false;
 
         if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
         if (Nodes.Length == 0 || Database.Trim('.') == "") throw Invalid("needs Nodes and Database, as in Nodes=host:8379;Database=app");
@@ -65,6 +66,8 @@ internal sealed class ConnectionSettings
     public bool Pooling { get; }
 
     public bool Create { get; }
+
+    public bool StrictReaders { get; }
 
     private static Uri Address(string text)
     {

@@ -9,6 +9,7 @@ namespace Cluster.Sqlite.Client;
 /// I2. No statement of a transaction runs outside it. After the loss of its stream, all fail until the application ends it.
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
 /// I4. While a reader is open, a statement runs in the state of that reader's query and the connection's own commits, or fails.
+///     Without Strict Readers, a query that would fail reads the newest state. The old one keeps its name, so a write still fails.
 /// </summary>
 internal sealed class Session(RemoteDatabase database) : IDisposable
 {
@@ -192,6 +193,10 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             {
                 await call.PauseAsync().ConfigureAwait(false);
             }
+            catch (ClusterSqliteException error) when (error.IsSnapshotLost && !database.Settings.StrictReaders && OnlyReads(statements))
+            {
+                _holds = false; // I4
+            }
             catch (ClusterSqliteException error) when (error.IsMissingDatabase && mayCreate)
             {
                 mayCreate = false;
@@ -200,11 +205,13 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
     }
 
+    private bool OnlyReads(Statement[] statements) =>
+        !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
+
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
-        bool holds = _holds, closes = onlyReads && _baton is null && !holds;
+        bool onlyReads = OnlyReads(statements), holds = _holds, closes = onlyReads && _baton is null && !holds;
         var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys, holds, _snapshot);
 
         // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.

@@ -17,7 +17,7 @@ public sealed class OpenReaderTests(TestNode node)
         """;
 
     private const string Items = "SELECT id FROM items", Value = "SELECT v FROM t", Increment = "UPDATE t SET v = v + 1";
-    private const string Cause = "a reader of this connection is open";
+    private const string Cause = "a reader of this connection is open", Strict = ";Strict Readers=true";
 
     private static readonly string[] Readers =
         [Items, Items, Items, "VALUES(1), (2)", Items + " WHERE id > 3", "SELECT 1 FROM s LIMIT 1"];
@@ -49,7 +49,7 @@ public sealed class OpenReaderTests(TestNode node)
     [Fact]
     public void A_later_commit_of_another_is_neither_read_nor_overwritten_and_waits_for_no_reader()
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database), other = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
         db.Execute(Schema);
         using (db.ExecuteReader(Items))
         {
@@ -74,6 +74,29 @@ public sealed class OpenReaderTests(TestNode node)
             Assert.Equal((SQLITE_BUSY_SNAPSHOT, false, false), (error.SqliteExtendedErrorCode, error.IsTransient, error.IsOutcomeUnknown));
             Assert.Contains(Cause, error.Message);
         }
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(";Local Reads=false")]
+    public void By_default_a_read_without_its_snapshot_gets_the_newest_state_and_a_write_is_still_refused(string setting)
+    {
+        using ClusterSqliteConnection db = TestNode.Open(_database + setting), other = TestNode.Open(_database);
+        db.Execute(Schema);
+        using (db.ExecuteReader(Items))
+        {
+            other.Execute(Increment);
+            Assert.Equal([2], db.Query<int>(Value));
+            Assert.Contains(Cause, Assert.Throws<ClusterSqliteException>(() => db.Execute(Increment)).Message);
+        }
+
+        using (db.ExecuteReader(Items))
+        {
+            other.Execute(Increment);
+            Assert.Equal([2], db.Query<int>(Value));
+        }
+
+        Assert.Equal(3, db.ExecuteScalar<int>(Value));
     }
 
     [Fact]
@@ -114,7 +137,7 @@ public sealed class OpenReaderTests(TestNode node)
     private void Compare(int seed, string path, bool hasTemporary)
     {
         using SqliteConnection file = new($"Data Source={path};Pooling=false"), fileRival = new(file.ConnectionString);
-        using ClusterSqliteConnection db = TestNode.Open(_database + ";Pooling=false"), rival = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database + Strict + ";Pooling=false"), rival = TestNode.Open(_database);
         file.Open();
         file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF");
         fileRival.Open();

@@ -151,9 +151,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void AddPart(int batch, int index) => _parts.Add(new Part(batch, index));
 
+    /// <summary>The sum of the sizes of all shards of a database.</summary>
     public void EndSum() => EndParts(PlanKind.Sum);
 
-    /// <summary>The sum of the sizes of all shards of a database.</summary>
     public void EndArray() => EndParts(PlanKind.Array);
 
     public void EndAllOk() => EndParts(PlanKind.AllOk);

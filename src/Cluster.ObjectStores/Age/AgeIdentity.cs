@@ -3,19 +3,19 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>
-/// A secret X25519 key for decryption, written as <c>AGE-SECRET-KEY-1…</c>. <see cref="object.ToString"/> shows only the recipient, so it
-/// is safe to log. Only <see cref="ToSecretText"/> reveals the secret.
+/// A secret key for decryption, written as <c>AGE-SECRET-KEY-1…</c>, or <c>AGE-SECRET-KEY-PQ-1…</c> if it is post-quantum.
+/// <see cref="object.ToString"/> shows only the recipient, so it is safe to log. Only <see cref="ToSecretText"/> reveals the secret.
 /// </summary>
 public sealed class AgeIdentity
 {
-    private const string Prefix = "age-secret-key-";
+    private const string Prefix = "age-secret-key-", HybridPrefix = "age-secret-key-pq-";
 
     private readonly byte[] _secret;
 
-    private AgeIdentity(byte[] secret)
+    private AgeIdentity(byte[] secret, bool isHybrid = false)
     {
         _secret = secret;
-        Recipient = new AgeRecipient(X25519Wrap.PublicKey(secret));
+        Recipient = new AgeRecipient(isHybrid ? HybridWrap.RecipientOf(secret) : X25519Wrap.PublicKey(secret));
     }
 
     public AgeRecipient Recipient { get; }
@@ -26,16 +26,22 @@ public sealed class AgeIdentity
     public static AgeIdentity Parse(string text)
     {
         var secret = new byte[X25519Wrap.KeyBytes];
-        return Bech32.TryDecode(text.AsSpan().Trim(), Prefix, secret)
-            ? new AgeIdentity(secret)
-            : throw new AgeException(AgeProblem.Key, "not a valid identity (expected AGE-SECRET-KEY-1…, 74 characters)");
+        var isHybrid = text.AsSpan().TrimStart().StartsWith(HybridPrefix, StringComparison.OrdinalIgnoreCase);
+        var expected = isHybrid ? "AGE-SECRET-KEY-PQ-1…, 77" : "AGE-SECRET-KEY-1…, 74";
+        return Bech32.TryDecode(text.AsSpan().Trim(), isHybrid ? HybridPrefix : Prefix, secret)
+            ? new AgeIdentity(secret, isHybrid)
+            : throw new AgeException(AgeProblem.Key, $"not a valid identity (expected {expected} characters)");
     }
 
-    public string ToSecretText() => Bech32.Encode(Prefix, _secret).ToUpperInvariant();
+    public string ToSecretText() => Bech32.Encode(Recipient.IsHybrid ? HybridPrefix : Prefix, _secret).ToUpperInvariant();
 
     public override string ToString() => Recipient.ToString();
 
     /// <summary>The file's key if the stanza is for this identity.</summary>
-    internal byte[]? TryUnwrap(AgeStanza stanza) =>
-        stanza.Arguments[0] == AgeStanza.X25519Type ? X25519Wrap.TryUnwrap(stanza, _secret, Recipient.Key) : null;
+    internal byte[]? TryUnwrap(AgeStanza stanza) => (stanza.Arguments[0], Recipient.IsHybrid) switch
+    {
+        (AgeStanza.X25519Type, false) => X25519Wrap.TryUnwrap(stanza, _secret, Recipient.Key),
+        (AgeStanza.HybridType, true) => HybridWrap.TryUnwrap(stanza, _secret, Recipient.Key),
+        _ => null,
+    };
 }

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Cluster.Storage.Archive.Age;
 
-/// <summary>A public X25519 key for encryption, written as <c>age1…</c>. It cannot decrypt.</summary>
+/// <summary>A public key for encryption, written as <c>age1…</c>, or <c>age1pq1…</c> if it is post-quantum. It cannot decrypt.</summary>
 public sealed class AgeRecipient : IEquatable<AgeRecipient>
 {
-    internal const string Prefix = "age";
+    private const string Prefix = "age", HybridPrefix = "age1pq";
 
     private readonly byte[] _key;
 
@@ -14,13 +14,18 @@ public sealed class AgeRecipient : IEquatable<AgeRecipient>
 
     internal byte[] Key => _key;
 
+    internal bool IsHybrid => _key.Length == HybridWrap.RecipientBytes;
+
     /// <summary>Throws <see cref="AgeException"/> (Key).</summary>
     public static AgeRecipient Parse(string text)
     {
-        var key = new byte[X25519Wrap.KeyBytes];
-        return Bech32.TryDecode(text.AsSpan().Trim(), Prefix, key)
+        var isHybrid = text.AsSpan().TrimStart().StartsWith(HybridPrefix + "1", StringComparison.OrdinalIgnoreCase);
+        var key = new byte[isHybrid ? HybridWrap.RecipientBytes : X25519Wrap.KeyBytes];
+        return Bech32.TryDecode(text.AsSpan().Trim(), isHybrid ? HybridPrefix : Prefix, key)
             ? new AgeRecipient(key)
-            : throw new AgeException(AgeProblem.Key, $"'{text}' is not a valid recipient (expected age1…, 62 characters)");
+            : throw new AgeException(AgeProblem.Key, isHybrid
+                ? $"a recipient of {text.Length} characters is not valid (expected age1pq1…, 1959 characters)"
+                : $"'{text}' is not a valid recipient (expected age1…, 62 characters)");
     }
 
     /// <summary>Identifies a set of recipients without revealing them. Null for an empty set.</summary>
@@ -36,5 +41,14 @@ public sealed class AgeRecipient : IEquatable<AgeRecipient>
 
     public override int GetHashCode() => BitConverter.ToInt32(_key);
 
-    public override string ToString() => Bech32.Encode(Prefix, _key);
+    public override string ToString() => Bech32.Encode(IsHybrid ? HybridPrefix : Prefix, _key);
+
+    /// <summary>A file is only as strong as its weakest recipient.</summary>
+    internal static void CheckTogether(IEnumerable<AgeRecipient> recipients)
+    {
+        if (recipients.DistinctBy(static recipient => recipient.IsHybrid).Count() > 1)
+            throw new AgeException(AgeProblem.Key, "post-quantum and X25519 recipients cannot be mixed; name recipients of one kind");
+    }
+
+    internal AgeStanza Wrap(ReadOnlySpan<byte> fileKey) => IsHybrid ? HybridWrap.Wrap(_key, fileKey) : X25519Wrap.Wrap(_key, fileKey);
 }

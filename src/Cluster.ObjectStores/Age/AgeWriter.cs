@@ -23,11 +23,12 @@ public sealed class AgeWriter : ForwardStream
     {
         if (recipients.Count == 0)
             throw new AgeException(AgeProblem.Key, "encryption needs at least one recipient");
+        AgeRecipient.CheckTogether(recipients);
         _target = target;
         var fileKey = RandomNumberGenerator.GetBytes(X25519Wrap.FileKeyBytes);
         var stanzas = new AgeStanza[recipients.Count];
         for (var i = 0; i < stanzas.Length; i++)
-            stanzas[i] = X25519Wrap.Wrap(recipients[i].Key, fileKey);
+            stanzas[i] = recipients[i].Wrap(fileKey);
         var nonce = RandomNumberGenerator.GetBytes(AgePayload.NonceBytes);
         _cipher = AgeHeader.PayloadCipher(fileKey, nonce);
         var header = AgeHeader.Encode(stanzas, fileKey);

@@ -46,7 +46,7 @@ internal static class Bech32
     /// </summary>
     public static bool TryDecode(ReadOnlySpan<char> text, string prefix, Span<byte> data)
     {
-        Span<char> lower = text.Length <= 256 ? stackalloc char[text.Length] : [];
+        Span<char> lower = text.Length <= 2048 ? stackalloc char[text.Length] : [];
         if (lower.Length != text.Length
             || (text.ContainsAnyInRange('a', 'z') && text.ContainsAnyInRange('A', 'Z'))
             || System.Text.Ascii.ToLower(text, lower, out _) != System.Buffers.OperationStatus.Done)

@@ -28,35 +28,58 @@ internal static class X25519Wrap
     {
         var secret = RandomNumberGenerator.GetBytes(KeyBytes);
         var share = PublicKey(secret);
-        var body = new byte[FileKeyBytes + TagBytes];
-        var key = WrapKey(secret, recipient, share, recipient);
-        if (key is null)
-            throw new AgeException(AgeProblem.Key, "the recipient's key is a point of low order");
-        using (var cipher = new ChaCha20Poly1305(key))
-            cipher.Encrypt(stackalloc byte[NonceBytes], fileKey, body.AsSpan(0, FileKeyBytes), body.AsSpan(FileKeyBytes));
+        var key = WrapKey(secret, recipient, share, recipient)
+            ?? throw new AgeException(AgeProblem.Key, "the recipient's key is a point of low order");
         CryptographicOperations.ZeroMemory(secret);
-        CryptographicOperations.ZeroMemory(key);
-        var text = new byte[AgeBase64.EncodedChars(KeyBytes)];
-        AgeBase64.Encode(share, text);
-        return new AgeStanza([AgeStanza.X25519Type, Encoding.ASCII.GetString(text)], body);
+        return Seal(AgeStanza.X25519Type, share, key, new byte[NonceBytes], fileKey);
     }
 
     /// <summary>Null if it is not for that identity. Throws for a stanza that breaks the format.</summary>
     public static byte[]? TryUnwrap(AgeStanza stanza, byte[] secret, byte[] recipient)
     {
-        var share = new byte[KeyBytes];
-        if (stanza.Arguments.Count != 2
-            || stanza.Arguments[1].Length != AgeBase64.EncodedChars(KeyBytes)
-            || AgeBase64.Decode(Encoding.ASCII.GetBytes(stanza.Arguments[1]), share) != KeyBytes
-            || stanza.Body.Length != FileKeyBytes + TagBytes)
-            throw new AgeException(AgeProblem.Header, "an X25519 stanza is malformed");
+        var share = ShareOf(stanza, KeyBytes);
         var key = WrapKey(secret, share, share, recipient)
             ?? throw new AgeException(AgeProblem.Header, "a stanza's share is a point of low order");
+        return TryOpen(stanza, key, new byte[NonceBytes]);
+    }
+
+    /// <summary>Returns null if the shared secret is all zeros, which means that the peer's point has low order.</summary>
+    public static byte[]? Agree(byte[] secret, byte[] point)
+    {
+        var shared = new byte[KeyBytes];
+        return X25519.CalculateAgreement(secret, 0, point, 0, shared, 0) ? shared : null;
+    }
+
+    /// <summary>Erases the key.</summary>
+    public static AgeStanza Seal(string type, byte[] share, byte[] key, byte[] nonce, ReadOnlySpan<byte> fileKey)
+    {
+        var body = new byte[FileKeyBytes + TagBytes];
+        using (var cipher = new ChaCha20Poly1305(key))
+            cipher.Encrypt(nonce, fileKey, body.AsSpan(0, FileKeyBytes), body.AsSpan(FileKeyBytes));
+        CryptographicOperations.ZeroMemory(key);
+        var text = new byte[AgeBase64.EncodedChars(share.Length)];
+        AgeBase64.Encode(share, text);
+        return new AgeStanza([type, Encoding.ASCII.GetString(text)], body);
+    }
+
+    /// <summary>Checks the form of a stanza that <see cref="Seal"/> should have made.</summary>
+    public static byte[] ShareOf(AgeStanza stanza, int bytes)
+    {
+        var share = new byte[bytes];
+        return stanza is { Arguments: [_, var text], Body.Length: FileKeyBytes + TagBytes }
+            && text.Length == AgeBase64.EncodedChars(bytes) && AgeBase64.Decode(Encoding.ASCII.GetBytes(text), share) == bytes
+            ? share
+            : throw new AgeException(AgeProblem.Header, $"an {stanza.Arguments[0]} stanza is malformed");
+    }
+
+    /// <summary>Erases the key.</summary>
+    public static byte[]? TryOpen(AgeStanza stanza, byte[] key, byte[] nonce)
+    {
         var fileKey = new byte[FileKeyBytes];
         try
         {
             using var cipher = new ChaCha20Poly1305(key);
-            cipher.Decrypt(stackalloc byte[NonceBytes], stanza.Body.AsSpan(0, FileKeyBytes), stanza.Body.AsSpan(FileKeyBytes), fileKey);
+            cipher.Decrypt(nonce, stanza.Body.AsSpan(0, FileKeyBytes), stanza.Body.AsSpan(FileKeyBytes), fileKey);
             return fileKey;
         }
         catch (AuthenticationTagMismatchException)
@@ -69,12 +92,9 @@ internal static class X25519Wrap
         }
     }
 
-    /// <summary>Returns null if the shared secret is all zeros, which means that the peer's point has low order.</summary>
     private static byte[]? WrapKey(byte[] secret, byte[] point, byte[] share, byte[] recipient)
     {
-        var shared = new byte[KeyBytes];
-        X25519.ScalarMult(secret, 0, point, 0, shared, 0);
-        if (!shared.AsSpan().ContainsAnyExcept((byte)0))
+        if (Agree(secret, point) is not { } shared)
             return null;
         byte[] salt = [.. share, .. recipient];
         var key = HKDF.DeriveKey(HashAlgorithmName.SHA256, shared, KeyBytes, salt, Info);

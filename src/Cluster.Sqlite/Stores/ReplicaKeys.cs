@@ -16,6 +16,7 @@ internal sealed class ReplicaKeys
         _recipients = Parse(recipients, AgeKeyFile.ParseRecipients, "recipient", "age1");
         if (_recipients.Length == 0)
             _recipients = [.. _identities.Select(identity => identity.Recipient)];
+        AgeRecipient.CheckTogether(_recipients);
         if (_identities.Length > 0 && !_identities.Any(identity => _recipients.Contains(identity.Recipient)))
             throw new AgeException(AgeProblem.NoMatch, "no identity matches a recipient, so the replica could not be read back");
     }
@@ -85,9 +86,8 @@ internal sealed class ReplicaKeys
         }
         catch (AgeException)
         {
-            if (texts.Any(text => text.Contains("age1pq1", StringComparison.Ordinal) || text.Contains("-PQ-1", StringComparison.Ordinal)))
-                throw new AgeException(AgeProblem.Key, $"invalid {kind}: post-quantum keys are not supported; use an X25519 key");
-            throw new AgeException(AgeProblem.Key, $"invalid {kind}: expected the text of an X25519 key, which starts with {prefix}");
+            throw new AgeException(AgeProblem.Key, $"invalid {kind}: expected the text of an X25519 key, which starts with {prefix}, "
+                + "or of a post-quantum key");
         }
     }
 

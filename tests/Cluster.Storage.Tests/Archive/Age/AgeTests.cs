@@ -135,6 +135,32 @@ public sealed class AgeTests
         Assert.Equal(new byte[zeros], Decrypt(File.ReadAllBytes(ArchiveSamples.Fixture("age-cli", name)), [.. identities]));
     }
 
+    [Fact]
+    public void A_post_quantum_key_of_the_age_tool_reads_its_file_and_cannot_be_mixed_with_others()
+    {
+        var text = File.ReadAllText(ArchiveSamples.Fixture("age-hybrid", "identity.txt"));
+        var identity = Assert.Single(AgeKeyFile.ParseIdentities(text));
+        Assert.Contains($"# public key: {identity.Recipient}\n{identity.ToSecretText()}\n", text, StringComparison.Ordinal);
+        Assert.Equal(new byte[100], Decrypt(File.ReadAllBytes(ArchiveSamples.Fixture("age-hybrid", "zero100.age")), Identity, identity));
+
+        var file = Encrypt([1, 2, 3], AgeRecipient.Parse($"{identity.Recipient}"));
+        Assert.Equal([1, 2, 3], Decrypt(file, identity));
+        Assert.Equal(AgeProblem.NoMatch, Assert.Throws<AgeException>(() => Decrypt(file, Identity)).Problem);
+        for (var at = 0; at < file.Length; at += 23)
+            Assert.Throws<AgeException>(() => Decrypt([.. file[..at], (byte)(file[at] ^ 2), .. file[(at + 1)..]], identity));
+        Assert.Contains("mixed", Assert.Throws<AgeException>(() => Encrypt([], identity.Recipient, Identity.Recipient)).Message);
+        Assert.Contains("1959", Assert.Throws<AgeException>(() => AgeRecipient.Parse($"{identity.Recipient}"[..^1])).Message);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public void The_age_tool_reads_a_file_for_a_post_quantum_key()
+    {
+        var keys = ArchiveSamples.Fixture("age-hybrid", "identity.txt");
+        var plain = ArchiveSamples.Bytes(new Random(5), 70_000);
+        var file = Encrypt(plain, AgeKeyFile.ParseIdentities(File.ReadAllText(keys))[0].Recipient);
+        Assert.Equal(plain, Tool.Run(Environment.GetEnvironmentVariable("CLUSTER_AGE") ?? "age", file, "-d", "-i", keys));
+    }
+
     [Fact, Trait("Tier", "2")]
     public void Files_round_trip_with_the_age_tool_in_both_directions()
     {

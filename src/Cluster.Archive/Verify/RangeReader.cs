@@ -24,26 +24,20 @@ public static class RangeReader
         Func<ArchivedRecordVisitor> begin,
         CancellationToken cancellation = default)
     {
-        for (var attempt = 1; ; attempt++)
+        try
         {
-            try
+            await retries.RunAsync(async attempt =>
             {
                 var download = await store.OpenAsync(root.Path + value.Files[0].Name, 0, cancellation).ConfigureAwait(false);
                 await using (download.ConfigureAwait(false))
-                {
-                    await Task.Run(() => Read(download.Content, value, range, identities, begin(), cancellation),
-                        cancellation).ConfigureAwait(false);
-                    return;
-                }
-            }
-            catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound)
-            {
-                throw new ArchiveException(value.Files[0].Name, "it does not exist", error);
-            }
-            catch (ObjectStoreException error) when (error.IsTransient && attempt < retries.Attempts)
-            {
-                await Task.Delay(retries.DelayAfter(attempt), retries.Time, cancellation).ConfigureAwait(false);
-            }
+                    await Task.Run(() => Read(download.Content, value, range, identities, begin(), cancellation), cancellation)
+                        .ConfigureAwait(false);
+                return attempt;
+            }, cancellation).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (error.Problem == ObjectStoreProblem.NotFound)
+        {
+            throw new ArchiveException(value.Files[0].Name, "it does not exist", error);
         }
     }
 

@@ -12,7 +12,6 @@ namespace Cluster.Storage.Archive.Stores;
 /// </summary>
 internal sealed class GoogleCloudStore : HttpObjectStore
 {
-    private const int BusyAttempts = 5;
     private const string ContentType = "application/octet-stream";
     private const HttpStatusCode Incomplete = HttpStatusCode.PermanentRedirect;
 
@@ -32,7 +31,7 @@ internal sealed class GoogleCloudStore : HttpObjectStore
 
         // The machine's own credentials go neither to an emulator nor over plain HTTP.
         if (location.Parameters.TryGetValue("credentials", out var file) || (emulator is null && server.Scheme == "https"))
-            _tokens = new GoogleTokens(file ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS"));
+            _tokens = new GoogleTokens(file ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS"), location);
     }
 
     public override string Address => $"bucket {Location.Bucket} at {_server}";
@@ -193,24 +192,30 @@ internal sealed class GoogleCloudStore : HttpObjectStore
     }
 
     /// <summary>Repeats a throttled request, which has had no effect. Google allows one write a second to a name.</summary>
-    private async Task<HttpResponseMessage> SendAsync(
-        HttpMethod method, string url, CancellationToken cancellation, Action<HttpRequestMessage>? complete = null)
-    {
-        var retries = Location.Retries;
-        for (var attempt = 1; ; attempt++)
-        {
-            using var request = new HttpRequestMessage(method, $"{_server}/{url}");
-            if (_tokens?.GetAsync(cancellation).WaitAsync(retries.AttemptTimeout, retries.Time, cancellation) is { } token)
-                request.Headers.Authorization = new("Bearer", await token.ConfigureAwait(false));
-            complete?.Invoke(request);
+    private Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string url, CancellationToken cancellation, Action<HttpRequestMessage>? complete = null) =>
+        Location.Retries.WhileBusyAsync(
+            () => SendOnceAsync(method, url, complete, cancellation),
+            static error => error is HttpRequestException { StatusCode: HttpStatusCode.TooManyRequests },
+            cancellation);
 
-            // The handler replaces the request's content, so the request would not dispose this.
-            using var content = request.Content;
-            var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
-            if (response.StatusCode != HttpStatusCode.TooManyRequests || attempt == BusyAttempts)
-                return response;
-            response.Dispose();
-            await Task.Delay(retries.BusyDelayAfter(attempt), retries.Time, cancellation).ConfigureAwait(false);
+    private async Task<HttpResponseMessage> SendOnceAsync(
+        HttpMethod method, string url, Action<HttpRequestMessage>? complete, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage(method, $"{_server}/{url}");
+        if (_tokens?.GetAsync(cancellation).WaitAsync(Location.Retries.AttemptTimeout, Location.Retries.Time, cancellation) is { } token)
+            request.Headers.Authorization = new("Bearer", await token.ConfigureAwait(false));
+        complete?.Invoke(request);
+
+        // The handler replaces the request's content, so the request would not dispose this.
+        using var content = request.Content;
+        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+        if (response.StatusCode == HttpStatusCode.TooManyRequests)
+        {
+            using (response)
+                await CheckAsync(response).ConfigureAwait(false);
         }
+
+        return response;
     }
 }

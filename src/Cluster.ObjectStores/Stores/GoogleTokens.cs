@@ -4,10 +4,16 @@ using Google.Apis.Auth.OAuth2.Responses;
 
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>Access tokens from a credentials file, or else from Google's application default credentials. Any thread.</summary>
-internal sealed class GoogleTokens(string? file)
+/// <summary>
+/// Access tokens from a credentials file, or else from Google's application default credentials. Google's own search for those keeps a
+/// failure for the life of the process, so this one looks in the same places, until it has found some. Any thread.
+/// </summary>
+internal sealed class GoogleTokens(string? named, StoreLocation location)
 {
     private const string Scope = "https://www.googleapis.com/auth/cloud-platform";
+
+    /// <summary>Outside Google's cloud, nothing may answer at the address of the metadata server.</summary>
+    private static readonly TimeSpan MachineTimeout = TimeSpan.FromSeconds(8);
 
     private ITokenAccess? _credential;
 
@@ -28,17 +34,18 @@ internal sealed class GoogleTokens(string? file)
 
     private async Task<ITokenAccess> LoadAsync(CancellationToken cancellation)
     {
+        var file = named ?? LoginFile();
         try
         {
-            var json = file is null ? null : await File.ReadAllTextAsync(file, cancellation).ConfigureAwait(false);
-            var credential = (json is null
-                ? await GoogleCredential.GetApplicationDefaultAsync(cancellation).ConfigureAwait(false)
-                : CredentialFactory.FromJson(json, (string?)JsonNode.Parse(json)?["type"])).CreateScoped(Scope);
+            if (file is null)
+                return await OfMachineAsync(cancellation).ConfigureAwait(false);
+            var json = await File.ReadAllTextAsync(file, cancellation).ConfigureAwait(false);
+            var credential = CredentialFactory.FromJson(json, (string?)JsonNode.Parse(json)?["type"]).CreateScoped(Scope);
 
             // A service account signs its own tokens, so it needs no further server.
             return credential.UnderlyingCredential is ServiceAccountCredential key ? key.WithUseJwtAccessWithScopes(true) : credential;
         }
-        catch (Exception error) when (error is not OperationCanceledException)
+        catch (Exception error) when (!cancellation.IsCancellationRequested)
         {
             // The library's message may quote the key, and people put the key itself where its path belongs.
             var reason = file is null ? "no Google credentials were found; set GOOGLE_APPLICATION_CREDENTIALS to the path of a key file"
@@ -47,5 +54,24 @@ internal sealed class GoogleTokens(string? file)
                 : $"{file} does not hold Google credentials in JSON";
             throw new ObjectStoreException(ObjectStoreProblem.Denied, "open", "gs", reason);
         }
+    }
+
+    /// <summary>What <c>gcloud auth application-default login</c> has written, or null.</summary>
+    private string? LoginFile()
+    {
+        var folder = location.Variable("APPDATA") ?? (location.Variable("HOME") is { } home ? Path.Combine(home, ".config") : "");
+        var path = Path.Combine(folder, "gcloud", "application_default_credentials.json");
+        return folder.Length > 0 && File.Exists(path) ? path : null;
+    }
+
+    private async Task<ITokenAccess> OfMachineAsync(CancellationToken cancellation)
+    {
+        var machine = location.Variable("GCE_METADATA_HOST") is { } host
+            ? new ComputeCredential(new($"http://{host}/computeMetadata/v1/instance/service-accounts/default/token"))
+            : new ComputeCredential();
+        ITokenAccess credential = GoogleCredential.FromComputeCredential(machine).CreateScoped(Scope);
+        await credential.GetAccessTokenForRequestAsync(cancellationToken: cancellation)
+            .WaitAsync(MachineTimeout, location.Retries.Time, cancellation).ConfigureAwait(false);
+        return credential;
     }
 }

@@ -44,8 +44,9 @@ internal abstract class HttpObjectStore : IProbedStore
             return tag is "" ? throw new IOException("the response does not confirm the upload") : new PutResult(tag is not null, tag);
         }, cancellation);
 
-    public Task PutWithDigestAsync(string name, ObjectContent content, byte[] md5, CancellationToken cancellation) =>
-        OnObjectAsync("put", name, () => PutWholeAsync(name, content, md5, PutCondition.None, cancellation), cancellation);
+    public Task PutWithDigestAsync(
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) =>
+        OnObjectAsync("put", name, () => PutWholeAsync(name, content, md5, condition, cancellation), cancellation);
 
     public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default) =>
         OpenRangeAsync(name, offset, long.MaxValue, cancellation);
@@ -143,20 +144,8 @@ internal abstract class HttpObjectStore : IProbedStore
     };
 
     /// <summary>Repeats one step of a large upload. The step gets the number of the attempt.</summary>
-    protected async Task<T> RetryAsync<T>(Func<int, Task<T>> step, CancellationToken cancellation)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return await step(attempt).ConfigureAwait(false);
-            }
-            catch (Exception error) when (attempt < Location.Retries.Attempts && Classify(error).Problem == ObjectStoreProblem.Unavailable)
-            {
-                await Task.Delay(Location.Retries.DelayAfter(attempt), Location.Retries.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+    protected Task<T> RetryAsync<T>(Func<int, Task<T>> step, CancellationToken cancellation) =>
+        Location.Retries.RunAsync(step, error => Classify(error).Problem == ObjectStoreProblem.Unavailable, cancellation);
 
     private static async Task<T?> UnlessMissingAsync<T>(Task<T> request) where T : class
     {

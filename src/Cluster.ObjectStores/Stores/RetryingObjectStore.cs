@@ -104,14 +104,13 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
         return hash.AsSpan().SequenceEqual(content.Sha256.Span) ? found : null;
     }
 
-    private async Task<T> RunAsync<T>(
+    private Task<T> RunAsync<T>(
         string operation,
         string name,
         Func<CancellationToken, CancellationTokenSource, Task<T>> action,
         CancellationToken cancellation,
-        TimeSpan? timeout = null)
-    {
-        for (var attempt = 1; ; attempt++)
+        TimeSpan? timeout = null) => policy.RunAsync(
+        async attempt =>
         {
             using var limit = new CancellationTokenSource(timeout ?? policy.AttemptTimeout, policy.Time);
             using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
@@ -119,18 +118,11 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             {
                 return await action(inner.DetectsStalls ? cancellation : both.Token, limit).ConfigureAwait(false);
             }
-            catch (ObjectStoreException error) when (error.IsTransient && attempt < policy.Attempts)
-            {
-                // Retried below.
-            }
             catch (OperationCanceledException error) when (!cancellation.IsCancellationRequested)
             {
-                if (attempt >= policy.Attempts)
-                    throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name,
-                        $"no response within {policy.AttemptTimeout.TotalSeconds} s in {attempt} attempts", error);
+                throw new ObjectStoreException(ObjectStoreProblem.Unavailable, operation, name,
+                    $"no response within {policy.AttemptTimeout.TotalSeconds} s in {attempt} attempts", error);
             }
-
-            await Task.Delay(policy.DelayAfter(attempt), policy.Time, cancellation).ConfigureAwait(false);
-        }
-    }
+        },
+        cancellation);
 }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 
@@ -6,44 +8,29 @@ namespace Cluster.Storage.Archive.Stores;
 /// <summary>Sends requests to one server. Retries those that are throttled or signed for the wrong region.</summary>
 internal sealed class S3Connection : HttpClientFactory, IDisposable
 {
-    private const int BusyAttempts = 5;
-
     private readonly S3Options _options;
+    private readonly S3HttpHandler _handler;
     private readonly HttpClient _http;
-    private readonly string _region;
-    private readonly AmazonS3Client _client;
-    private readonly Lazy<AmazonS3Client> _defaultRegionClient;
-    private volatile bool _usesDefaultRegion;
+    private readonly ConcurrentDictionary<string, Lazy<AmazonS3Client>> _clients = [];
+    private volatile string _region;
 
     public S3Connection(S3Options options)
     {
         _options = options;
         _region = options.Region ?? S3Region.Find(options.Environment);
         Meter = new UploadMeter(options.Retries.Time);
-        _http = new HttpClient(new S3HttpHandler(options.Transport(), options.Retries, Meter)) { Timeout = Timeout.InfiniteTimeSpan };
-        _client = ClientOf(_region);
-        _defaultRegionClient = new(() => ClientOf(S3Region.Default));
+        _handler = new S3HttpHandler(options.Transport(), options.Retries, Meter);
+        _http = new HttpClient(_handler) { Timeout = Timeout.InfiniteTimeSpan };
+        _ = ClientOf(_region); // Settings that the SDK refuses fail at once.
     }
 
-    public string Region => _usesDefaultRegion ? S3Region.Default : _region;
+    public string Region => _region;
 
     public UploadMeter Meter { get; }
 
     /// <summary><paramref name="send"/> must create a new request for each attempt. SDK exceptions propagate.</summary>
-    public async Task<T> SendAsync<T>(Func<AmazonS3Client, Task<T>> send, CancellationToken cancellation)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return await InRegionAsync(send).ConfigureAwait(false);
-            }
-            catch (AmazonS3Exception error) when (S3Errors.IsBusy(error) && attempt < BusyAttempts)
-            {
-                await Task.Delay(_options.Retries.BusyDelayAfter(attempt), _options.Retries.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+    public Task<T> SendAsync<T>(Func<AmazonS3Client, Task<T>> send, CancellationToken cancellation) =>
+        _options.Retries.WhileBusyAsync(() => InRegionAsync(send), S3Errors.IsBusy, cancellation);
 
     public override HttpClient CreateHttpClient(IClientConfig clientConfig) => _http;
 
@@ -53,31 +40,35 @@ internal sealed class S3Connection : HttpClientFactory, IDisposable
 
     public void Dispose()
     {
-        _client.Dispose();
-        if (_defaultRegionClient.IsValueCreated)
-            _defaultRegionClient.Value.Dispose();
+        foreach (var client in _clients.Values.Where(static client => client.IsValueCreated))
+            client.Value.Dispose();
         _http.Dispose();
     }
 
-    /// <summary>The environment's region may be meant for other services. If the server refuses it, the default is tried.</summary>
+    /// <summary>
+    /// Unless the address names the region, it is a guess: that of the environment may be meant for other services. If the server refuses
+    /// it, the region that the server has named is tried, or else the default. The refusal of a HEAD has no body, and so no error code.
+    /// </summary>
     private async Task<T> InRegionAsync<T>(Func<AmazonS3Client, Task<T>> send)
     {
-        if (_usesDefaultRegion)
-            return await send(_defaultRegionClient.Value).ConfigureAwait(false);
+        var guess = _region;
         try
         {
-            return await send(_client).ConfigureAwait(false);
+            return await send(ClientOf(guess)).ConfigureAwait(false);
         }
-        catch (AmazonS3Exception error) when (_options.Region is null && _region != S3Region.Default
-            && (S3Errors.IsWrongRegion(error) || error.ErrorCode == "SignatureDoesNotMatch"))
+        catch (AmazonS3Exception error) when (_options.Region is null && (_handler.BucketRegion ?? S3Region.Default) is var other
+            && other != guess && (S3Errors.IsWrongRegion(error) || error.ErrorCode == "SignatureDoesNotMatch"
+                || (error.StatusCode == HttpStatusCode.BadRequest && other == _handler.BucketRegion)))
         {
-            var answer = await send(_defaultRegionClient.Value).ConfigureAwait(false);
-            _usesDefaultRegion = true;
+            var answer = await send(ClientOf(other)).ConfigureAwait(false);
+            _region = other;
             return answer;
         }
     }
 
-    private AmazonS3Client ClientOf(string region)
+    private AmazonS3Client ClientOf(string region) => _clients.GetOrAdd(region, name => new(() => NewClient(name))).Value;
+
+    private AmazonS3Client NewClient(string region)
     {
         var settings = new AmazonS3Config
         {

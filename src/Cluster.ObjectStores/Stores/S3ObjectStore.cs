@@ -191,8 +191,9 @@ public sealed class S3ObjectStore : IObjectStore, IProbedStore
     async Task IProbedStore.ProbeAsync(CancellationToken cancellation) =>
         Protections = await StoreProbe.RunAsync(this, _options.Prefix, cancellation).ConfigureAwait(false);
 
-    Task IProbedStore.PutWithDigestAsync(string name, ObjectContent content, byte[] md5, CancellationToken cancellation) =>
-        S3Errors.GuardAsync("put", name, () => PutWholeAsync(name, content, md5, PutCondition.None, cancellation), cancellation);
+    Task IProbedStore.PutWithDigestAsync(
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) =>
+        S3Errors.GuardAsync("put", name, () => PutWholeAsync(name, content, md5, condition, cancellation), cancellation);
 
     // Servers compute MD5, so it checks the transfer. Protection against tampering is left to the side objects' SHA-256.
 #pragma warning disable CA5351
@@ -216,6 +217,7 @@ public sealed class S3ObjectStore : IObjectStore, IProbedStore
                 MD5Digest = Convert.ToBase64String(md5),
                 IfNoneMatch = condition.IsCreate ? "*" : null,
                 IfMatch = Dialect.IfMatch(condition),
+                StorageClass = condition.Tag is null ? _options.StorageClass : null, // A lease is replaced every few seconds.
             };
             foreach (var (header, value) in content.Metadata)
                 request.Metadata.Add(header, value);

@@ -29,6 +29,9 @@ public sealed record S3Options
     /// <summary>Larger objects use a multipart upload, so that a broken connection costs only one part.</summary>
     public long PartBytes { get; init; } = 16 << 20;
 
+    /// <summary>Null: the bucket's default.</summary>
+    internal string? StorageClass { get; init; }
+
     /// <summary>The archive's name prefix, under which the probe object is written.</summary>
     public string Prefix { get; init; } = "";
 

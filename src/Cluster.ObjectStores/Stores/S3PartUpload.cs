@@ -22,7 +22,7 @@ internal sealed class S3PartUpload(
         // An earlier attempt may have succeeded. Checking first avoids resending all parts.
         if (!await HoldsAsync(condition).ConfigureAwait(false))
             return default;
-        var start = new InitiateMultipartUploadRequest { BucketName = options.Bucket, Key = name };
+        var start = new InitiateMultipartUploadRequest { BucketName = options.Bucket, Key = name, StorageClass = options.StorageClass };
         foreach (var (header, value) in content.Metadata)
             start.Metadata.Add(header, value);
         var upload = await SendAsync(client => client.InitiateMultipartUploadAsync(start, cancellation)).ConfigureAwait(false);
@@ -144,21 +144,10 @@ internal sealed class S3PartUpload(
 
     private Task<T> SendAsync<T>(Func<AmazonS3Client, Task<T>> send) => RetryAsync(() => connection.SendAsync(send, cancellation));
 
-    private async Task<T> RetryAsync<T>(Func<Task<T>> step)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return await step().ConfigureAwait(false);
-            }
-            catch (Exception error) when (attempt < options.Retries.Attempts && !S3Errors.IsBusy(error) && !S3Errors.IsUploadGone(error)
-                && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).IsTransient)
-            {
-                await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+    private Task<T> RetryAsync<T>(Func<Task<T>> step) => options.Retries.RunAsync(_ => step(), IsTransient, cancellation);
+
+    private bool IsTransient(Exception error) => !S3Errors.IsBusy(error) && !S3Errors.IsUploadGone(error)
+        && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).IsTransient;
 
     /// <summary>Discards the uploaded parts. If that fails, they use space until a lifecycle rule removes them.</summary>
     private async Task AbortAsync(string uploadId)

@@ -16,14 +16,22 @@ internal sealed partial record S3Url
     public bool? ForcePathStyle { get; init; }
     public bool SkipVerify { get; init; }
     public long? PartBytes { get; init; }
+    public string? StorageClass { get; init; }
 
     public static S3Url Parse(string host, string query) =>
         query.Split('&', StringSplitOptions.RemoveEmptyEntries).Aggregate(ParseHost(host), Add);
 
     public static bool IsArn(string bucket) => bucket.StartsWith("arn:", StringComparison.Ordinal);
 
+    /// <summary>An object of such a class cannot be read until it has been thawed.</summary>
+    public static bool IsOffline(string? storageClass) => storageClass?.ToUpperInvariant() is "GLACIER" or "DEEP_ARCHIVE";
+
     public S3Options ToOptions()
     {
+        if (IsOffline(StorageClass))
+            throw Invalid($"objects of the storage class {StorageClass} cannot be read back; use GLACIER_IR or STANDARD_IA");
+        if (StorageClass?.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '-') == false)
+            throw Invalid("the storage class must be a name such as STANDARD_IA");
         if (PartBytes is < PartBytesMin or > PartBytesMax)
             throw Invalid("the part size must be between 5 MiB and 1 GiB");
         var defaults = new S3Options { Bucket = Bucket };
@@ -33,6 +41,7 @@ internal sealed partial record S3Url
             Region = IsArn(Bucket) ? RegionOfArn() : Region is "" ? null : Region,
             PathStyle = ForcePathStyle ?? defaults.PathStyle,
             PartBytes = PartBytes ?? defaults.PartBytes,
+            StorageClass = StorageClass is "" ? null : StorageClass?.ToUpperInvariant(),
             Transport = SkipVerify ? AcceptingAnyCertificate : defaults.Transport,
         };
     }
@@ -82,6 +91,7 @@ internal sealed partial record S3Url
             "region" => options with { Region = value },
             "forcepathstyle" or "pathstyle" => options with { ForcePathStyle = ParseSwitch(name, value) },
             "skipverify" => options with { SkipVerify = ParseSwitch(name, value) },
+            "storageclass" => options with { StorageClass = value },
             "partsize" => long.TryParse(value, CultureInfo.InvariantCulture, out var bytes)
                 ? options with { PartBytes = bytes }
                 : throw Invalid($"{name} must be a number of bytes, not '{value}'"),
@@ -89,7 +99,8 @@ internal sealed partial record S3Url
             // Uploads are always signed, carry Content-MD5 and send one part at a time.
             "signpayload" or "requirecontentmd5" or "concurrency" => options,
             ['s', 's', 'e', ..] => throw Invalid($"{name} is not supported; use the bucket's default encryption, or age"),
-            _ => throw Invalid($"unknown URL parameter '{name}'; expected endpoint, region, forcePathStyle, skipVerify or partSize"),
+            _ => throw Invalid(
+                $"unknown URL parameter '{name}'; expected endpoint, region, forcePathStyle, skipVerify, storageClass or partSize"),
         };
     }
 

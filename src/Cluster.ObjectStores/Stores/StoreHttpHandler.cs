@@ -1,3 +1,5 @@
+using static System.Net.HttpStatusCode;
+
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>Aborts a stalled request with a <see cref="TimeoutException"/>. A slow request that makes progress is never aborted.</summary>
@@ -14,17 +16,30 @@ internal class StoreHttpHandler(HttpMessageHandler transport, RetryPolicy policy
     {
         var response = await ExchangeAsync(request, cancellationToken).ConfigureAwait(false);
         var isObject = request.Method == HttpMethod.Get && response.IsSuccessStatusCode && isDownload(request.RequestUri!.Query);
-        if (isObject || request.Method == HttpMethod.Head)
-            return response;
+        if (!isObject && request.Method != HttpMethod.Head)
+            await BufferAsync(response, cancellationToken).ConfigureAwait(false);
 
-        // An SDK parses documents with blocking reads that have no time limit, so it gets them from memory.
+        // The refusal is held back, so that whoever repeats the request does so no sooner than the server has asked.
+        if (PauseOf(response) is { Ticks: > 0 } pause)
+            await Task.Delay(pause < policy.AttemptTimeout ? pause : policy.AttemptTimeout, policy.Time, cancellationToken)
+                .ConfigureAwait(false);
+        return response;
+    }
+
+    /// <summary>A date in Retry-After is by the server's clock.</summary>
+    private TimeSpan? PauseOf(HttpResponseMessage response) => response is { StatusCode: TooManyRequests or ServiceUnavailable }
+        ? response.Headers.RetryAfter?.Delta ?? response.Headers.RetryAfter?.Date - (response.Headers.Date ?? policy.Time.GetUtcNow())
+        : null;
+
+    /// <summary>An SDK parses documents with blocking reads that have no time limit, so it gets them from memory.</summary>
+    private async Task BufferAsync(HttpResponseMessage response, CancellationToken cancellation)
+    {
         using var arriving = response.Content;
-        var body = await arriving.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        response.Content = new StreamContent(new IdleLimitStream(body, policy, cancellationToken));
+        var body = await arriving.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
+        response.Content = new StreamContent(new IdleLimitStream(body, policy, cancellation));
         foreach (var (name, values) in arriving.Headers.NonValidated)
             response.Content.Headers.TryAddWithoutValidation(name, values);
-        await response.Content.LoadIntoBufferAsync(DocumentBytesMax, cancellationToken).ConfigureAwait(false);
-        return response;
+        await response.Content.LoadIntoBufferAsync(DocumentBytesMax, cancellation).ConfigureAwait(false);
     }
 
     private async Task<HttpResponseMessage> ExchangeAsync(HttpRequestMessage request, CancellationToken cancellation)

@@ -8,7 +8,7 @@ internal interface IProbedStore : IObjectStore
     /// <summary>Well-formed, but of no object.</summary>
     string UnusedTag { get; }
 
-    Task PutWithDigestAsync(string name, ObjectContent content, byte[] md5, CancellationToken cancellation);
+    Task PutWithDigestAsync(string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation);
 
     /// <summary>Runs the probe, and keeps its result as the store's protections.</summary>
     Task ProbeAsync(CancellationToken cancellation);
@@ -16,7 +16,8 @@ internal interface IProbedStore : IObjectStore
 
 /// <summary>
 /// Tests a server with a probe object: reads, writes, conditional puts, upload verification and listings. A server that ignores a condition
-/// overwrites the probe and is detected. Without permission to delete, each start leaves a few bytes behind.
+/// overwrites the probe and is detected. It needs no right that the archive does not need: its names end like a lease's, which a policy
+/// against overwrites must exempt. Without permission to delete, each start leaves a few bytes behind.
 /// </summary>
 internal static class StoreProbe
 {
@@ -38,11 +39,14 @@ internal static class StoreProbe
 
     public static async Task<StoreProtections> RunAsync(IProbedStore store, string prefix, CancellationToken cancellation)
     {
-        var name = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
+        var stem = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
+        var (name, missing) = (stem + ".lease", stem + "-missing.lease");
         var first = RandomNumberGenerator.GetBytes(32);
-        var put = await store.PutAsync(name, ObjectContent.FromBytes(first), PutCondition.None, cancellation).ConfigureAwait(false);
+        var (put, creating) = await CreateAsync(store, name, ObjectContent.FromBytes(first), cancellation).ConfigureAwait(false);
         var s3 = store as S3ObjectStore;
         var tagIsMd5 = s3 is not null && S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
+        StoreProtections found;
+        bool deletes;
         try
         {
             if (!(await ObjectTransfer.ReadAsync(store, name, first.Length, new RetryPolicy(), cancellation).ConfigureAwait(false)).AsSpan()
@@ -52,32 +56,49 @@ internal static class StoreProbe
             var listed = false;
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;
-            var verifies = await RefusesWrongDigestAsync(store, name + "-digest", cancellation).ConfigureAwait(false);
+            var verifies = await RefusesWrongDigestAsync(store, stem + "-digest.lease", creating, cancellation).ConfigureAwait(false);
             s3?.Dialect = new S3Dialect { ComparesTags = tagIsMd5 && !verifies };
             var creates = await TryPutAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false) == false;
             var replaces = await ReplacesAsync(store, name, cancellation).ConfigureAwait(false);
             if (replaces
-                && await TryPutAsync(store, name + "-missing", PutCondition.IfTag(store.UnusedTag), cancellation)
-                    .ConfigureAwait(false) == true)
+                && await TryPutAsync(store, missing, PutCondition.IfTag(store.UnusedTag), cancellation).ConfigureAwait(false) == true)
             {
                 s3?.Dialect = s3.Dialect with { MatchesMissing = true };
                 replaces = s3 is not null;
-                await DeleteAsync(store, name + "-missing", cancellation).ConfigureAwait(false);
+                await TryDeleteAsync(store, missing, cancellation).ConfigureAwait(false);
             }
 
-            return new StoreProtections(creates, replaces, ChecksUploads: verifies || tagIsMd5, listed);
+            found = new StoreProtections(creates, replaces, ChecksUploads: verifies || tagIsMd5, listed);
         }
         finally
         {
-            await DeleteAsync(store, name, cancellation).ConfigureAwait(false);
+            deletes = await TryDeleteAsync(store, name, cancellation).ConfigureAwait(false);
         }
+
+        return found with { DeniesDeletes = !deletes };
     }
 
-    private static async Task<bool> RefusesWrongDigestAsync(IProbedStore store, string name, CancellationToken cancellation)
+    /// <summary>A policy may demand the condition, and a server may not know it. Returns the one that was accepted.</summary>
+    private static async Task<(PutResult, PutCondition)> CreateAsync(
+        IProbedStore store, string name, ObjectContent content, CancellationToken cancellation)
     {
         try
         {
-            await store.PutWithDigestAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), cancellation).ConfigureAwait(false);
+            return (await store.PutAsync(name, content, PutCondition.None, cancellation).ConfigureAwait(false), PutCondition.None);
+        }
+        catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Denied)
+        {
+            return (await store.PutAsync(name, content, PutCondition.IfAbsent, cancellation).ConfigureAwait(false), PutCondition.IfAbsent);
+        }
+    }
+
+    private static async Task<bool> RefusesWrongDigestAsync(
+        IProbedStore store, string name, PutCondition condition, CancellationToken cancellation)
+    {
+        try
+        {
+            await store.PutWithDigestAsync(name, RandomContent(), RandomNumberGenerator.GetBytes(16), condition, cancellation)
+                .ConfigureAwait(false);
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Mismatch or ObjectStoreProblem.Invalid)
         {
@@ -90,7 +111,7 @@ internal static class StoreProbe
         }
         finally
         {
-            await DeleteAsync(store, name, cancellation).ConfigureAwait(false);
+            await TryDeleteAsync(store, name, cancellation).ConfigureAwait(false);
         }
 
         return false;
@@ -113,14 +134,15 @@ internal static class StoreProbe
         return false;
     }
 
-    /// <summary>Returns whether the object was written, or null if the server reports the condition as unsupported.</summary>
+    /// <summary>Returns whether the object was written, or null if the server does not support or allow such a put.</summary>
     private static async Task<bool?> TryPutAsync(IProbedStore store, string name, PutCondition condition, CancellationToken cancellation)
     {
         try
         {
             return (await store.PutAsync(name, RandomContent(), condition, cancellation).ConfigureAwait(false)).Written;
         }
-        catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Unsupported or ObjectStoreProblem.Invalid)
+        catch (ObjectStoreException error) when (
+            error.Problem is ObjectStoreProblem.Unsupported or ObjectStoreProblem.Invalid or ObjectStoreProblem.Denied)
         {
             return null;
         }
@@ -128,15 +150,16 @@ internal static class StoreProbe
 
     private static ObjectContent RandomContent() => ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32));
 
-    private static async Task DeleteAsync(IProbedStore store, string name, CancellationToken cancellation)
+    private static async Task<bool> TryDeleteAsync(IProbedStore store, string name, CancellationToken cancellation)
     {
         try
         {
             await store.DeleteAsync(name, cancellation).ConfigureAwait(false);
+            return true;
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Denied)
         {
-            // Credentials without permission to delete are good practice.
+            return false;
         }
     }
 }

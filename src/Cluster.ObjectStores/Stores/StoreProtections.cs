@@ -24,9 +24,18 @@ public sealed record StoreProtections(bool Creates, bool Replaces, bool ChecksUp
                 lines.Add("it does not verify uploads, so every upload is read back");
             if (!ListsAfterWrites)
                 lines.Add("its listings lag behind writes: verify and restore may report the newest objects as missing");
+            if (DeniesDeletes)
+                lines.Add("it denies deletes: superseded tails stay, and retention frees nothing");
             return lines;
         }
     }
+
+    /// <summary>The credentials or the bucket's policy allow no delete.</summary>
+    internal bool DeniesDeletes { get; init; }
+
+    /// <summary>The error is the denial of a delete that <see cref="Missing"/> has warned of.</summary>
+    internal bool Explains(ObjectStoreException error) =>
+        DeniesDeletes && error is { Problem: ObjectStoreProblem.Denied, Operation: "delete" };
 
     /// <summary>Rejects a condition that the server would ignore.</summary>
     internal void Require(string name, PutCondition condition)

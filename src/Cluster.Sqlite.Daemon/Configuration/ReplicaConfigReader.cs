@@ -39,6 +39,7 @@ internal static class ReplicaConfigReader
             ForcePathStyle = section.Flag("force-path-style"),
             SkipVerify = section.Flag("skip-verify") ?? false,
             PartBytes = section.Parse("part-size", "a size such as 16MiB", SizeOf),
+            StorageClass = ReadStorageClass(section),
         };
     }
 
@@ -75,6 +76,7 @@ internal static class ReplicaConfigReader
                 ForcePathStyle = replica.ForcePathStyle ?? defaults.ForcePathStyle,
                 SkipVerify = replica.SkipVerify || defaults.SkipVerify,
                 PartBytes = replica.PartBytes ?? defaults.PartBytes,
+                StorageClass = replica.StorageClass ?? defaults.StorageClass,
             },
             "abs" => replica with
             {
@@ -91,6 +93,15 @@ internal static class ReplicaConfigReader
     public static ReplicaOptions ParseUrl(string url) => ReplicaOptions.Parse(url) is var replica && replica.Bucket is null
         ? replica with { Path = SqliteConfig.ExpandPath(replica.Path) }
         : replica;
+
+    /// <summary>Release 0.3.0 ignored the key, so a class that cannot be used does not stop the start.</summary>
+    private static string? ReadStorageClass(YamlSection section)
+    {
+        string? name = section.Text("storage-class");
+        if (!S3Url.IsOffline(name)) return name;
+        section.Warn("storage-class", $"is ignored, because compaction could not read files of the class {name}");
+        return null;
+    }
 
     private static ReplicaOptions ReadLocation(YamlSection section, string? bucket, string? defaultBucket)
     {

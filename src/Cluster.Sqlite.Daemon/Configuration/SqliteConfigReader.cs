@@ -47,7 +47,7 @@ internal static partial class SqliteConfigReader
             Folders = folders,
             Defaults = options,
             ReplicaOf = url => ReplicaConfigReader.Complete(ReplicaConfigReader.ParseUrl(url), replica),
-            Warnings = [.. warnings, .. top.UnknownKeys().Select(unknown => Warning(unknown.Section, unknown.Key, unknown.Nearest))],
+            Warnings = [.. warnings, .. top.Warnings(), .. top.UnknownKeys().Select(item => Warning(item.Section, item.Key, item.Nearest))],
         };
     }
 

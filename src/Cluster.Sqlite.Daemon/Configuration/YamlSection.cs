@@ -15,6 +15,7 @@ internal sealed class YamlSection
     private readonly Dictionary<string, (long Line, YamlNode Value)> _entries = [];
     private readonly HashSet<string> _known = [];
     private readonly List<YamlSection> _children = [];
+    private readonly List<string> _warnings = [];
 
     public YamlSection(string file, string path, YamlNode? node)
     {
@@ -75,6 +76,11 @@ internal sealed class YamlSection
 
     public string Describe(string key, string reason) =>
         $"{_file}:{(_entries.TryGetValue(key, out var entry) ? entry.Line : _line)}: {PathOf(key)}: {reason}";
+
+    public void Warn(string key, string reason) => _warnings.Add(Describe(key, reason));
+
+    /// <summary>Of this section and all below it.</summary>
+    public IEnumerable<string> Warnings() => _warnings.Concat(_children.SelectMany(child => child.Warnings()));
 
     /// <summary>Of this section and all below it.</summary>
     public IEnumerable<(YamlSection Section, string Key, string? Nearest)> UnknownKeys() => _entries.Keys.Except(_known)

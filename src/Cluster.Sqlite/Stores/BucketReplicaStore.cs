@@ -60,20 +60,11 @@ internal sealed class BucketReplicaStore(StoreLocation location, ReplicaKeys key
 
     public override async Task<IObjectStore> ConnectAsync(CancellationToken cancellation)
     {
-        for (var attempt = 1; _writer is null; attempt++)
-        {
-            try
-            {
-                var opened = await location.OpenAsync(cancellation).ConfigureAwait(false);
-                if (Interlocked.CompareExchange(ref _writer, opened, null) is not null)
-                    await opened.DisposeAsync().ConfigureAwait(false);
-            }
-            catch (ObjectStoreException error) when (error.IsTransient && attempt < location.Retries.Attempts)
-            {
-                await Task.Delay(location.Retries.DelayAfter(attempt), location.Retries.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-
+        if (_writer is not null)
+            return _writer;
+        var opened = await location.Retries.RunAsync(_ => location.OpenAsync(cancellation), cancellation).ConfigureAwait(false);
+        if (Interlocked.CompareExchange(ref _writer, opened, null) is not null)
+            await opened.DisposeAsync().ConfigureAwait(false);
         return _writer;
     }
 

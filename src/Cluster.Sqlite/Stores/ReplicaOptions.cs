@@ -47,6 +47,9 @@ public sealed record ReplicaOptions
     /// <summary>The part size of multipart uploads, from 5 MiB (the default) to 1 GiB.</summary>
     public long? PartBytes { get; init; }
 
+    /// <summary>The S3 storage class of new files, such as STANDARD_IA. Null: the bucket's default.</summary>
+    public string? StorageClass { get; init; }
+
     /// <summary>Public age keys that files are encrypted to. Empty: those of <see cref="AgeIdentities"/>.</summary>
     public IReadOnlyList<string> AgeRecipients { get; init; } = [];
 
@@ -126,6 +129,7 @@ public sealed record ReplicaOptions
             ForcePathStyle = ForcePathStyle ?? endpoint is not null,
             SkipVerify = SkipVerify,
             PartBytes = PartBytes ?? S3Url.PartBytesMin,
+            StorageClass = StorageClass,
         };
         return url.ToOptions() with
         {

@@ -44,5 +44,6 @@ internal static partial class ReplicaUrl
         ForcePathStyle = url.ForcePathStyle,
         SkipVerify = url.SkipVerify,
         PartBytes = url.PartBytes,
+        StorageClass = url.StorageClass,
     };
 }

@@ -3,6 +3,8 @@ namespace Cluster.Storage.Archive.Stores;
 /// <summary>Retry counts, delays and timeouts for transient errors.</summary>
 public sealed record RetryPolicy
 {
+    private const int BusyAttempts = 5;
+
     public int Attempts { get; init; } = 5;
 
     /// <summary>The delay before the first retry. Doubles with each further retry.</summary>
@@ -23,11 +25,38 @@ public sealed record RetryPolicy
 
     internal TimeSpan SlowestUpload(long bytes) => TimeSpan.FromSeconds(Math.Min((double)bytes / UploadBytesPerSecondMin, 30 * 86_400));
 
-    internal TimeSpan BusyDelayAfter(int attempt) => BusyDelay * (1 + (attempt * Random.Shared.NextDouble() / 2));
+    /// <summary>Repeats a step, which gets the number of its attempt, after a transient <see cref="ObjectStoreException"/>.</summary>
+    internal Task<T> RunAsync<T>(Func<int, Task<T>> step, CancellationToken cancellation) =>
+        RunAsync(step, static error => error is ObjectStoreException { IsTransient: true }, cancellation);
+
+    internal Task<T> RunAsync<T>(Func<int, Task<T>> step, Func<Exception, bool> isTransient, CancellationToken cancellation) =>
+        RepeatAsync(step, isTransient, Attempts, DelayAfter, cancellation);
+
+    /// <summary>A throttled request has had no effect, so it is repeated even if <see cref="Attempts"/> allows no retry.</summary>
+    internal Task<T> WhileBusyAsync<T>(Func<Task<T>> send, Func<Exception, bool> isBusy, CancellationToken cancellation) =>
+        RepeatAsync(_ => send(), isBusy, BusyAttempts, BusyDelayAfter, cancellation);
 
     internal TimeSpan DelayAfter(int attempt)
     {
         var delay = Delay * Math.Pow(2, Math.Min(attempt - 1, 20));
         return delay < DelayMax ? delay : DelayMax;
+    }
+
+    private TimeSpan BusyDelayAfter(int attempt) => BusyDelay * (1 + (attempt * Random.Shared.NextDouble() / 2));
+
+    private async Task<T> RepeatAsync<T>(
+        Func<int, Task<T>> step, Func<Exception, bool> mayHelp, int attempts, Func<int, TimeSpan> delay, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await step(attempt).ConfigureAwait(false);
+            }
+            catch (Exception error) when (attempt < attempts && mayHelp(error))
+            {
+                await Task.Delay(delay(attempt), Time, cancellation).ConfigureAwait(false);
+            }
+        }
     }
 }

@@ -44,6 +44,21 @@ public class SqliteConfigTests
     }
 
     [Fact]
+    public void A_storage_class_is_inherited_and_one_that_cannot_be_read_gets_a_warning()
+    {
+        var config = Read("""
+            storage-class: STANDARD_IA
+            dbs:
+              - { path: /data/a.db, replica: { url: "s3://bucket/a" } }
+              - { path: /data/b.db, replica: { url: "s3://bucket/b?storageClass=GLACIER_IR" } }
+              - { path: /data/c.db, replica: { url: "s3://bucket/c", storage-class: GLACIER } }
+            """);
+        var classes = "abc".Select(name => config.Find($"/data/{name}.db").Replica.StorageClass);
+        Assert.Equal(["STANDARD_IA", "GLACIER_IR", "STANDARD_IA"], classes);
+        Assert.Contains("storage-class: is ignored", Assert.Single(config.Warnings));
+    }
+
+    [Fact]
     public void A_replica_takes_only_the_keys_of_its_type_of_store()
     {
         var config = Read("""

@@ -53,7 +53,14 @@ public static class ArchiveNames
         Invariant($"tails/{node:N}/{sequence:x16}{TailSuffix}{Suffix(encoding)}");
 
     /// <summary>A snapshot's base name. Its side object adds a suffix, and its parts are stored below it.</summary>
-    public static string Snapshot(int shard, Lsn last, Guid id) => Invariant($"{Shard(shard)}/snapshots/{last.Value:x16}-{id:N}");
+    public static string Snapshot(int shard, Lsn last, Guid id) => Invariant($"{Snapshots(shard)}{last.Value:x16}-{id:N}");
+
+    /// <summary>The folder of a shard's snapshots. Ends with a slash.</summary>
+    internal static string Snapshots(int shard) => Shard(shard) + "/snapshots/";
+
+    /// <summary>That folder for a part or side object of a snapshot, and null for another name.</summary>
+    internal static string? SnapshotsOf(string name) =>
+        name.IndexOf("/snapshots/", StringComparison.Ordinal) is >= 0 and var at ? name[..at] + "/snapshots/" : null;
 
     public static string SnapshotPart(string snapshot, int part, ArchiveEncoding encoding) =>
         Invariant($"{snapshot}/{part:x8}{SnapshotSuffix}{Suffix(encoding)}");

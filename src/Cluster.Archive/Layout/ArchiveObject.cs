@@ -35,6 +35,7 @@ public enum ArchiveObjectKind
 /// A2 Each range is a run of committed records of one shard. Its marks are digests of exactly those records, in LSN order.
 /// A3 A segment has one range. A tail has at least one, and at most one per shard. A snapshot has one whose only mark is its end. A gap has
 ///   one without marks.
+/// A4 Its files are its own, except that a layered snapshot may list parts of earlier snapshots of its shard.
 /// </summary>
 public sealed record ArchiveObject
 {
@@ -80,14 +81,24 @@ public sealed record ArchiveObject
         }
     }
 
+    internal bool IsLayered => Files is [{ PlainSha256: not null }, ..];
+
     /// <summary>A gap has no content, so it is its own side object.</summary>
     public string SideName => Kind == ArchiveObjectKind.Gap ? Name : Name + ArchiveNames.SideSuffix;
+
+    /// <summary>The stored size of these objects. A part that several snapshots share counts once.</summary>
+    internal static long BytesOf(IEnumerable<ArchiveObject> objects) =>
+        objects.SelectMany(static value => value.Files).DistinctBy(static file => file.Name).Sum(static file => file.Bytes);
 }
 
 /// <param name="Name">Relative to the archive root.</param>
 /// <param name="Bytes">The stored size.</param>
 /// <param name="Sha256">The hash of the stored bytes, as 64 lower-case hexadecimal digits.</param>
-public sealed record ArchiveFile(string Name, long Bytes, string Sha256);
+public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
+{
+    /// <summary>The hash of the decoded bytes, by which a later snapshot finds this part. Null unless its snapshot is layered.</summary>
+    internal string? PlainSha256 { get; init; }
+}
 
 /// <summary>A shard's rolling digest after a record; (0, 0) for the empty log.</summary>
 public readonly record struct ArchiveMark(Lsn Lsn, ulong Digest);

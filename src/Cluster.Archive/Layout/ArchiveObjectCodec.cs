@@ -10,11 +10,13 @@ public static class ArchiveObjectCodec
 {
     private const string Format = "cluster-archive-side";
 
+    private const int LayeredVersion = 2;
+
     public static byte[] Encode(ArchiveObject value)
     {
         if (Flaw(value) is { } flaw)
             throw new ArchiveException(value.Name, flaw);
-        return SealedJson.Seal(Format, writer =>
+        return SealedJson.Seal(Format, value.IsLayered ? LayeredVersion : SealedJson.Version, writer =>
         {
             writer.WriteString("kind", Name(value.Kind));
             writer.WriteString("object", value.Name);
@@ -36,6 +38,8 @@ public static class ArchiveObjectCodec
                 writer.WriteString("name", file.Name);
                 writer.WriteNumber("bytes", file.Bytes);
                 writer.WriteString("sha256", file.Sha256);
+                if (file.PlainSha256 is not null)
+                    writer.WriteString("plainSha256", file.PlainSha256);
                 writer.WriteEndObject();
             }
 
@@ -51,7 +55,10 @@ public static class ArchiveObjectCodec
     /// Throws <see cref="ArchiveException"/> unless the bytes are a valid side object or gap whose name matches
     /// <paramref name="sideName"/>, relative to the root.
     /// </summary>
-    public static ArchiveObject Decode(ReadOnlySpan<byte> bytes, string sideName) => SealedJson.Open(bytes, Format, sideName, root =>
+    public static ArchiveObject Decode(ReadOnlySpan<byte> bytes, string sideName) =>
+        SealedJson.Open(bytes, Format, LayeredVersion, sideName, root => Read(root, sideName));
+
+    private static ArchiveObject Read(JsonElement root, string sideName)
     {
         var value = new ArchiveObject
         {
@@ -67,16 +74,20 @@ public static class ArchiveObjectCodec
             PlainBytes = root.GetProperty("plainBytes").GetInt64(),
             Recipients = root.TryGetProperty("recipients", out var recipients) ? recipients.GetString() : null,
             Reason = root.TryGetProperty("reason", out var reason) ? reason.GetString() : null,
-            Files = ReadAll(root.GetProperty("files"), static file => new ArchiveFile(
-                file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(),
-                file.GetProperty("sha256").GetString() ?? throw new FormatException(
-                    "a file must have a hash"))),
+            Files = ReadAll(root.GetProperty("files"), ReadFile),
             Ranges = ReadAll(root.GetProperty("ranges"), ReadRange),
         };
         if (value.SideName != sideName)
             throw new ArchiveException(sideName, $"it was written as {value.SideName} and then copied or renamed");
         return Flaw(value) is { } flaw ? throw new ArchiveException(sideName, flaw) : value;
-    });
+    }
+
+    private static ArchiveFile ReadFile(JsonElement file) => new(
+        file.GetProperty("name").GetString()!, file.GetProperty("bytes").GetInt64(),
+        file.GetProperty("sha256").GetString() ?? throw new FormatException("a file must have a hash"))
+    {
+        PlainSha256 = file.TryGetProperty("plainSha256", out var plain) ? plain.GetString() : null,
+    };
 
     private static void WriteRange(Utf8JsonWriter writer, ArchiveRange range)
     {
@@ -215,10 +226,14 @@ public static class ArchiveObjectCodec
     {
         if (!ObjectName.IsValid(value.Name) || value.PlainBytes < 0 || value.Generation < 0)
             return "a field is out of range";
+        var folder = value is { IsLayered: true, Kind: ArchiveObjectKind.Snapshot, Ranges: [var only] }
+            ? ArchiveNames.Snapshots(only.Shard)
+            : value.Name + "/";
         foreach (var file in value.Files)
         {
             if (!ObjectName.IsValid(file.Name) || file.Bytes < 0 || file.Sha256.Length != 64
-                || !(file.Name == value.Name || file.Name.StartsWith(value.Name + "/", StringComparison.Ordinal)))
+                || file.PlainSha256?.Length != (value.IsLayered ? 64 : null)
+                || !(file.Name == value.Name || file.Name.StartsWith(folder, StringComparison.Ordinal)))
                 return $"its entry for file {file.Name} is invalid";
         }
 

@@ -207,9 +207,9 @@ public sealed class RestorePlanSession(
             await _refreshing.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
-                if (Find(error.Name) is not null)
+                if (Find(error.Name).Count > 0)
                     Take(await ArchiveCatalog.ReadAsync(store, _catalog.Root, retries, _catalog, cancellation).ConfigureAwait(false));
-                if (Find(error.Name) is null)
+                if (Find(error.Name).Count == 0)
                     return true;
             }
             finally
@@ -220,24 +220,20 @@ public sealed class RestorePlanSession(
 
         lock (_gate)
         {
-            if (Find(error.Name) is not { } value)
-                return false;
-
             // Another shard may have reported it first. No new plan uses the object, so each such error ends an old plan and the retries
             // are finite.
-            if (_reported.ContainsKey(value.Name))
-                return true;
-            var finding = new ArchiveFinding(ArchiveFindingKind.Changed, error.Name, error.Reason);
-            _reported.Add(value.Name, finding);
-            _catalog.Report(finding, value);
-            return true;
+            var (users, finding) = (Find(error.Name), new ArchiveFinding(ArchiveFindingKind.Changed, error.Name, error.Reason));
+            foreach (var value in users.Where(value => _reported.TryAdd(value.Name, finding)))
+                _catalog.Report(finding, value);
+            return users.Count > 0;
         }
     }
 
-    private ArchiveObject? Find(string name)
+    /// <summary>The object with that name or file. Layered snapshots share files.</summary>
+    private List<ArchiveObject> Find(string name)
     {
         lock (_gate)
-            return _catalog.Objects.FirstOrDefault(item => item.Name == name || item.Files.Any(file => file.Name == name));
+            return [.. _catalog.Objects.Where(item => item.Name == name || item.Files.Any(file => file.Name == name))];
     }
 
     private void Take(ArchiveCatalog newer)

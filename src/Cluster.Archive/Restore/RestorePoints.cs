@@ -34,7 +34,7 @@ public sealed record RestorePoints(
         var history = catalog.History;
         var periods = history is null ? RestorePeriods.Of(shards) : MovePeriods.Of(history, new MovePlanner(history, shards));
         var count = history?.After(history.Finished).Count ?? catalog.Info?.ShardCount;
-        var bytes = catalog.Objects.Sum(static value => value.StoredBytes);
+        var bytes = ArchiveObject.BytesOf(catalog.Objects);
         return new RestorePoints(root, count, periods.Possible, shards, [.. snapshots], bytes) { History = history, Periods = periods };
     }
 }

@@ -4,11 +4,14 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>
-/// Concatenates the decoded parts of an archived snapshot, prefetching the next part. Reads block and throw the decoders' errors.
+/// Concatenates the decoded parts of an archived snapshot, prefetching the next ones. Reads block and throw the decoders' errors.
 /// </summary>
 internal sealed class SnapshotParts(LocalCopies copies, ArchiveObject value, IReadOnlyList<AgeIdentity> identities,
     CancellationToken cancellation) : ForwardStream
 {
+    /// <summary>The parts of a layered snapshot are a quarter as large.</summary>
+    private const int LayersAhead = 4;
+
     private int _next;
     private LocalCopies.LocalCopy? _copy;
     private FileStream? _stored;
@@ -27,8 +30,8 @@ internal sealed class SnapshotParts(LocalCopies copies, ArchiveObject value, IRe
                 return 0;
             ClosePart();
             _copy = copies.TakeAsync(value.Files[_next++], cancellation).GetAwaiter().GetResult();
-            if (_next < value.Files.Count)
-                copies.Prefetch(value.Files[_next]);
+            foreach (var later in value.Files.Skip(_next).Take(value.IsLayered ? LayersAhead : 1))
+                copies.Prefetch(later);
             _stored = _copy.Open();
             _content = ArchiveContent.Decode(_stored, value.Encoding, identities);
         }

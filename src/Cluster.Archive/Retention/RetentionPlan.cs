@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Verify;
@@ -21,6 +22,7 @@ public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapsh
 /// T5 No start outlives its chain, which would create a hole.
 /// T6 An abandoned branch stays whole until the newest one has a snapshot that is old enough to be its oldest.
 /// T7 A shard that a move has replaced goes as a whole, after the last of the meta shard's snapshots that could need it.
+/// T8 A part stays while a remaining snapshot lists it, or may do so because its side object is unreadable.
 /// </summary>
 /// <param name="Deletions">Chain starts come first, so that an interruption leaves no hole (T5).</param>
 public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
@@ -28,7 +30,11 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
     /// <summary>A tail this old is no longer managed by the process that uploaded it.</summary>
     private const long TailAgeMicros = 2 * 3_600_000_000L;
 
-    public long Bytes => Deletions.Sum(static value => value.StoredBytes);
+    public long Bytes => Deletions.SelectMany(static value => value.Files).Where(file => !Shared.Contains(file.Name))
+        .DistinctBy(static file => file.Name).Sum(static file => file.Bytes);
+
+    /// <summary>The parts of <see cref="Deletions"/> that must stay (T8).</summary>
+    internal IReadOnlySet<string> Shared { get; init; } = FrozenSet<string>.Empty;
 
     /// <summary>Older recovery generations to delete entirely.</summary>
     public IReadOnlyList<ArchiveRoot> Generations { get; init; } = [];
@@ -77,7 +83,26 @@ public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IRead
         var deletions = objects.Where(MayGo).OrderBy(value => value.Ranges.All(IsObsolete))
             .ThenBy(static value => value.Kind == ArchiveObjectKind.Snapshot ? 0 : IsBirth(value) ? 1 : 2)
             .ThenBy(static value => value.Kind == ArchiveObjectKind.Segment).ThenBy(static value => value.Name, StringComparer.Ordinal);
-        return new RetentionPlan([.. deletions], [.. shards.Values.Where(shard => IsNeeded(shard.Shard))]);
+        var plan = new RetentionPlan([.. deletions], [.. shards.Values.Where(shard => IsNeeded(shard.Shard))]);
+        return plan with { Shared = SharedParts(catalog, plan.Deletions) };
+    }
+
+    /// <summary>The folders of the shards that have a snapshot whose parts are unknown.</summary>
+    internal static HashSet<string> DoubtfulSnapshots(ArchiveCatalog catalog) =>
+    [
+        .. catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable)
+            .Select(static finding => ArchiveNames.SnapshotsOf(finding.Name)).OfType<string>(),
+    ];
+
+    private static HashSet<string> SharedParts(ArchiveCatalog catalog, IReadOnlyList<ArchiveObject> deletions)
+    {
+        var (going, doubtful) = (deletions.Select(static value => value.Name).ToHashSet(), DoubtfulSnapshots(catalog));
+        return
+        [
+            .. catalog.Objects.Where(value => value.IsLayered
+                    && (!going.Contains(value.Name) || doubtful.Contains(ArchiveNames.SnapshotsOf(value.Name) ?? "")))
+                .SelectMany(static value => value.Files, static (_, file) => file.Name),
+        ];
     }
 
     private static bool IsBirth(ArchiveObject value) =>

@@ -26,11 +26,12 @@ public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryP
     public async Task<RetentionPlan> RunAsync(RetentionPolicy policy, CancellationToken cancellation)
     {
         var (catalog, plan) = await ReadAsync(policy, cancellation).ConfigureAwait(false);
+        var users = plan.Deletions.SelectMany(static value => value.Files).CountBy(static file => file.Name).ToDictionary();
         foreach (var value in plan.Deletions)
         {
             // Delete the side object first: orphaned content is harmless, but a side object without content is damage.
             await store.DeleteAsync(root.Path + value.SideName, cancellation).ConfigureAwait(false);
-            foreach (var file in value.Files)
+            foreach (var file in value.Files.Where(file => --users[file.Name] == 0 && !plan.Shared.Contains(file.Name)))
                 await store.DeleteAsync(root.Path + file.Name, cancellation).ConfigureAwait(false);
         }
 
@@ -54,8 +55,10 @@ public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryP
         var now = retries.Time.GetTimestamp();
         var unreadable = catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.Unreadable).Select(static finding =>
             finding.Name).ToHashSet(StringComparer.Ordinal);
+        var doubtful = RetentionPlan.DoubtfulSnapshots(catalog);
         var seen =
             catalog.Findings.Where(static finding => finding.Kind == ArchiveFindingKind.WithoutSide).Select(static finding => finding.Name)
+            .Where(name => !doubtful.Contains(ArchiveNames.SnapshotsOf(name) ?? ""))
             .GroupBy(ArchiveNames.SideOf, StringComparer.Ordinal).Where(upload => !unreadable.Contains(upload.Key)).ToDictionary(
                 static upload => upload.Key, static upload => upload.ToList(), StringComparer.Ordinal);
         foreach (var gone in _orphans.Keys.Where(side => !seen.ContainsKey(side)).ToList())

@@ -30,6 +30,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>False while the shard may get a leader that knows no branches, and would continue the abandoned one.</summary>
     public Func<bool> AllowsBranches { get; init; } = static () => true;
 
+    /// <summary>False while a node may apply retention that does not know that snapshots share parts.</summary>
+    internal Func<bool> AllowsLayers { get; init; } = static () => false;
+
     /// <inheritdoc cref="ArchiveRange.IsSteady"/>
     internal Func<bool> IsSteady { get; init; } = static () => false;
 

@@ -30,6 +30,9 @@ public sealed record ArchiverOptions
 
     public bool Compress { get; init; } = true;
 
+    /// <summary>A snapshot shares its unchanged parts with the one before.</summary>
+    internal bool LayersSnapshots { get; init; }
+
     /// <summary>If not empty, all content is encrypted to these recipients.</summary>
     public IReadOnlyList<AgeRecipient> Recipients { get; init; } = [];
 

@@ -223,7 +223,14 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         await OpenAsync(cancellation).ConfigureAwait(false);
         _context!.CheckLease();
-        await _clearing!.RunAsync(policy, cancellation).ConfigureAwait(false);
+        try
+        {
+            await _clearing!.RunAsync(policy, cancellation).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (_context.Store.Protections.Explains(error))
+        {
+            // The start has warned that retention frees nothing here.
+        }
     }
 
     /// <summary>Archives a snapshot that the shard's owner has begun. If the shard needs a new chain, it starts there.</summary>
@@ -266,7 +273,8 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
 
         var offset = start.ExpiryOffsetAt(end.Lsn);
-        var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, cancellation)
+        long? layerBytes = _options.LayersSnapshots && led.Source.AllowsLayers() ? SnapshotUploader.LayerBytes : null;
+        var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, layerBytes, cancellation)
             .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
         led.Recipients = [];

@@ -66,7 +66,8 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
         return long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var last) ? new Lsn(last) : null;
     }
 
-    private async Task<ArchiveObject?> ReadOneAsync(string name, CancellationToken cancellation)
+    /// <summary>Null if it was deleted or is unreadable. Bypasses the cache.</summary>
+    public async Task<ArchiveObject?> ReadOneAsync(string name, CancellationToken cancellation)
     {
         try
         {

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
@@ -8,12 +9,15 @@ namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>
 /// Uploads a snapshot in parts. The side object is written last, so an interrupted upload is not a snapshot. Retention deletes abandoned
-/// parts.
+/// parts. A layered snapshot uploads only the parts that its <see cref="SnapshotBase"/> lacks.
 /// </summary>
 internal static class SnapshotUploader
 {
-    /// <summary>The uncompressed size of a part, which is the unit of retry.</summary>
-    private const long PartBytes = 64 << 20;
+    /// <summary>The uncompressed size of a layered snapshot's parts.</summary>
+    public const long LayerBytes = SnapshotPart.BytesMax / LayersAtOnce;
+
+    /// <summary>Together they need as much of the spool as one part of another snapshot.</summary>
+    private const int LayersAtOnce = 4;
 
     /// <summary>
     /// How long to retry an object after its first failure. The snapshot pins files that the shard could free, so it is then abandoned and
@@ -25,32 +29,28 @@ internal static class SnapshotUploader
     /// <param name="time">The timestamp of the snapshot's last record, in µs.</param>
     /// <param name="expiryOffset">The expiry offset at that record, in µs.</param>
     /// <param name="phase">The shard's phase at that record.</param>
+    /// <param name="layerBytes">Null unless it is layered.</param>
     /// <param name="cancellation">Cancelling leaves uploaded parts behind.</param>
     public static async Task<ArchiveObject> RunAsync(
-        UploadContext context, SnapshotLease lease, int branch, long time, long expiryOffset, MovePhase phase,
+        UploadContext context, SnapshotLease lease, int branch, long time, long expiryOffset, MovePhase phase, long? layerBytes,
         CancellationToken cancellation)
     {
         var manifest = lease.Manifest;
         var name = ArchiveNames.Snapshot(manifest.Shard, manifest.Last, manifest.Id);
-        var files = new List<ArchiveFile>();
-        using var plain = new SnapshotStream(lease);
-        while (!plain.IsAtEnd)
+        var found = layerBytes is null ? null : await FindBaseAsync().ConfigureAwait(false);
+        var (stored, parts) = (SnapshotBase.PartsOf(found, context), SnapshotPart.Of(lease, layerBytes));
+        var files = new ArchiveFile[parts.Count];
+        ParallelOptions atOnce = new() { MaxDegreeOfParallelism = layerBytes is null ? 1 : LayersAtOnce, CancellationToken = cancellation };
+        await Parallel.ForAsync(0, parts.Count, atOnce, async (i, token) =>
         {
-            plain.BeginPart(PartBytes);
-            var (file, content, path) = context.UploadSpool.Encode(
-                plain, ArchiveNames.SnapshotPart(name, files.Count, context.Encoding), context.Encoding, context.Recipients);
-            try
-            {
-                await PatientlyAsync(context, () => PutAsync(context, file.Name, content, cancellation), cancellation).ConfigureAwait(
-                    false);
-            }
-            finally
-            {
-                File.Delete(path);
-            }
-
-            files.Add(file);
-        }
+            using SnapshotStream hashed = new(lease, parts[i]), plain = new(lease, parts[i]);
+            var hash = layerBytes is null
+                ? null
+                : await WorkerPool.Shared.RunAsync(() => Convert.ToHexStringLower(SHA256.HashData(hashed)), token).ConfigureAwait(false);
+            files[i] = stored.GetValueOrDefault(hash ?? "")
+                ?? await PutPartAsync(context, plain, ArchiveNames.SnapshotPart(name, i, context.Encoding), token).ConfigureAwait(false)
+                    with { PlainSha256 = hash };
+        }).ConfigureAwait(false);
 
         var range = new ArchiveRange
         {
@@ -68,9 +68,35 @@ internal static class SnapshotUploader
         };
         var value = context.Describe(ArchiveObjectKind.Snapshot, name, files, [range]);
         var side = ObjectContent.FromBytes(ArchiveObjectCodec.Encode(value));
-        await PatientlyAsync(context, () => PutAsync(context, value.SideName, side, cancellation), cancellation).ConfigureAwait(false);
-        context.Counters.Stored(ArchiveObjectKind.Snapshot, value.StoredBytes);
+        var own = Array.FindAll(files, file => file.Name.StartsWith(name, StringComparison.Ordinal));
+        await PatientlyAsync(context, async () =>
+        {
+            // An earlier attempt may have stored the side object.
+            if (own.Length < files.Length && (await FindBaseAsync().ConfigureAwait(false))?.Name is var newest
+                && newest != found!.Name && newest != name)
+                throw new ArchiveException(name, $"its base {found.Name} is no longer the newest whole snapshot, so it must be repeated");
+            await PutAsync(context, value.SideName, side, cancellation).ConfigureAwait(false);
+        }, cancellation).ConfigureAwait(false);
+        context.Counters.Stored(ArchiveObjectKind.Snapshot, own.Sum(static file => file.Bytes));
         return value;
+
+        Task<ArchiveObject?> FindBaseAsync() => SnapshotBase.FindAsync(context, manifest.Shard, branch, cancellation);
+    }
+
+    private static async Task<ArchiveFile> PutPartAsync(UploadContext context, Stream plain, string name, CancellationToken cancellation)
+    {
+        var (file, content, path) = await WorkerPool.Shared
+            .RunAsync(() => context.UploadSpool.Encode(plain, name, context.Encoding, context.Recipients), cancellation)
+            .ConfigureAwait(false);
+        try
+        {
+            await PatientlyAsync(context, () => PutAsync(context, name, content, cancellation), cancellation).ConfigureAwait(false);
+            return file;
+        }
+        finally
+        {
+            File.Delete(path);
+        }
     }
 
     private static Task PutAsync(UploadContext context, string name, ObjectContent content, CancellationToken cancellation)

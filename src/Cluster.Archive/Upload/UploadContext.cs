@@ -29,6 +29,8 @@ internal sealed class UploadContext
 
     public ArchiveCounters Counters { get; init; } = new();
 
+    public string? Fingerprint => AgeRecipient.Fingerprint(Recipients);
+
     public TimeProvider Time => Retries.Time;
 
     public long Now => (Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
@@ -60,7 +62,7 @@ internal sealed class UploadContext
         Node = Node,
         CreatedAt = Now,
         Encoding = Encoding,
-        Recipients = AgeRecipient.Fingerprint(Recipients),
+        Recipients = Fingerprint,
         PlainBytes = ranges.Sum(static range => range.Bytes),
         Files = files,
         Ranges = ranges,
@@ -77,9 +79,15 @@ internal sealed class UploadContext
     /// <summary>Deletes the side object first: orphaned content is harmless, but a side object without content is damage.</summary>
     public async Task DeleteAsync(ArchiveObject value, CancellationToken cancellation)
     {
-        await Store.DeleteAsync(Root.Path + value.SideName, cancellation).ConfigureAwait(false);
-        foreach (var file in value.Files)
-            await Store.DeleteAsync(Root.Path + file.Name, cancellation).ConfigureAwait(false);
+        try
+        {
+            foreach (var name in value.Files.Select(static file => file.Name).Prepend(value.SideName))
+                await Store.DeleteAsync(Root.Path + name, cancellation).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (Store.Protections.Explains(error))
+        {
+            // The bucket's owner wants everything kept. A superseded object harms no restore.
+        }
     }
 }
 

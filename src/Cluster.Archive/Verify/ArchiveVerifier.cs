@@ -102,7 +102,7 @@ public static class ArchiveVerifier
         ObjectCheck check, List<ArchiveObject> objects, ConcurrentDictionary<string, List<ArchiveFinding>> found,
         ArchiveVerifyOptions options, CancellationToken cancellation)
     {
-        var total = check.Bytes + objects.Sum(static value => value.StoredBytes);
+        var total = check.Bytes + ArchiveObject.BytesOf(objects);
         var reporting = new Lock();
         await Parallel.ForEachAsync(
             objects,

@@ -10,6 +10,7 @@ namespace Cluster.Storage.Archive.Verify;
 internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveVerifyOptions options)
 {
     private readonly ConcurrentDictionary<string, string> _hashes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<ArchiveFile, Lazy<Task<Outcome>>> _sharedParts = [];
     private long _bytes;
     private int _hashesOnly;
 
@@ -34,8 +35,12 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             var file = value.Files[i];
             try
             {
-                var (hash, bytes, flaw, isLocked) = await ReadAsync(value, file, decode ? stream => Content(value, index, stream) : null,
-                    cancellation).ConfigureAwait(false);
+                var read = new Lazy<Task<Outcome>>(() =>
+                    ReadAsync(value, file, decode ? stream => Content(value, index, stream) : null, cancellation));
+
+                // The first part has the manifest, which is compared with this side object.
+                var (hash, bytes, flaw, isLocked) =
+                    await (value.IsLayered && i > 0 ? _sharedParts.GetOrAdd(file, read) : read).Value.ConfigureAwait(false);
                 if (hash != file.Sha256)
                     findings.Add(new(ArchiveFindingKind.Changed, file.Name, $"its SHA-256 is {hash}, expected {file.Sha256}"));
                 else if (isLocked)
@@ -65,26 +70,16 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
     /// <summary>
     /// Checks the content while streaming it. A hash mismatch takes precedence, because it makes the content check meaningless.
     /// </summary>
-    private async Task<(string Hash, long Plain, string? Flaw, bool IsLocked)> ReadAsync(
-        ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation)
-    {
-        for (var attempt = 1; ; attempt++)
+    private Task<Outcome> ReadAsync(
+        ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation) =>
+        options.Retries.RunAsync(async _ =>
         {
-            try
-            {
-                var download = await store.OpenAsync(root.Path + file.Name, 0, cancellation).ConfigureAwait(false);
-                await using (download.ConfigureAwait(false))
-                    return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(
-                        false);
-            }
-            catch (ObjectStoreException error) when (error.IsTransient && attempt < options.Retries.Attempts)
-            {
-                await Task.Delay(options.Retries.DelayAfter(attempt), options.Retries.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+            var download = await store.OpenAsync(root.Path + file.Name, 0, cancellation).ConfigureAwait(false);
+            await using (download.ConfigureAwait(false))
+                return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(false);
+        }, cancellation);
 
-    private (string Hash, long Plain, string? Flaw, bool IsLocked) Read(
+    private Outcome Read(
         ArchiveObject value, ArchiveFile file, Stream stored, Func<Stream, (long Plain, string? Flaw)>? content,
         CancellationToken cancellation)
     {
@@ -111,7 +106,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         Interlocked.Add(ref _bytes, hashed.Bytes);
         var hash = hashed.Hash();
         _hashes[file.Name] = hash;
-        return (hash, plain, flaw, isLocked);
+        return new(hash, plain, flaw, isLocked);
     }
 
     private static (long Plain, string? Flaw) Content(ArchiveObject value, int file, Stream plain)
@@ -156,4 +151,6 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             read += count;
         return (read, flaw);
     }
+
+    private readonly record struct Outcome(string Hash, long Plain, string? Flaw, bool IsLocked);
 }

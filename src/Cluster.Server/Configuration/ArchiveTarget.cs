@@ -21,6 +21,8 @@ public sealed record ArchiveTarget
 
     public required bool Compress { get; init; }
 
+    internal bool LayersSnapshots { get; init; }
+
     public required TimeSpan SegmentAge { get; init; }
 
     /// <summary>Null: nothing is deleted.</summary>
@@ -58,6 +60,7 @@ public sealed record ArchiveTarget
         {
             Recipients = ReadRecipients(reader),
             Compress = reader.Switch("cluster.archive.compress"),
+            LayersSnapshots = reader.Switch("cluster.archive.layered-snapshots"),
             TestRestoreInterval = reader.Duration("cluster.archive.test-restore-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
             TestRestoreIdentities = ReadIdentities(reader),
             SegmentAge = reader.Duration("cluster.archive.segment-age", TimeSpan.Zero, TimeSpan.FromDays(30)),
@@ -80,6 +83,7 @@ public sealed record ArchiveTarget
             SecretKey = secretKey.Length == 0 ? null : secretKey,
             Recipients = target.Recipients,
             Compress = target.Compress,
+            LayersSnapshots = target.LayersSnapshots,
             SegmentAge = target.SegmentAge,
             Retention = keepFor == TimeSpan.Zero ? null : new RetentionPolicy { KeepFor = keepFor, SnapshotsMin = snapshots },
             Settings = target.Settings,
@@ -106,7 +110,9 @@ public sealed record ArchiveTarget
         const string expected = "a list of age recipients, [\"age1…\", …]";
         try
         {
-            return [.. reader.TextList(key, expected).Select(AgeRecipient.Parse)];
+            List<AgeRecipient> recipients = [.. reader.TextList(key, expected).Select(AgeRecipient.Parse)];
+            AgeRecipient.CheckTogether(recipients);
+            return recipients;
         }
         catch (AgeException e)
         {

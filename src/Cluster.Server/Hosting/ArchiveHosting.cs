@@ -31,6 +31,7 @@ internal static class ArchiveHosting
             Process = Guid.NewGuid(),
             SpoolFolder = Path.Combine(storage.Folder, SpoolFolder),
             Compress = target.Compress,
+            LayersSnapshots = target.LayersSnapshots,
             Recipients = target.Recipients,
             Identities = target.TestRestoreIdentities,
             Retries = retries,

@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
 using System.Text;
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
@@ -223,6 +225,24 @@ internal sealed class RealArchive : IDisposable
         Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id),
             [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
         _archived[shard] = open.Last;
+    }
+
+    /// <summary>Like <see cref="Snapshot"/>, by the archiver's own code, with layers of 4 KiB.</summary>
+    public async Task<(ArchiveObject Value, long Uploaded)> LayerAsync(int shard, AgeRecipient? recipient = null)
+    {
+        var open = _shards[shard];
+        Assert.True(SpinWait.SpinUntil(() => open.Store.FlushedLsn >= open.Last, TimeSpan.FromSeconds(60)));
+        using var lease = open.Store.BeginSnapshot().Complete()!;
+        var context = new UploadContext
+        {
+            Store = Store, Root = Place, Node = Node, Encoding = Encoding, MayUpload = static () => true,
+            Retries = ArchiveBench.Retries with { Time = TrueClock },
+            Recipients = Encoding.HasFlag(ArchiveEncoding.Age) ? [recipient ?? ArchiveBench.Identity.Recipient] : [],
+            UploadSpool = new UploadSpool(Path.Combine(Folder, "spool")),
+        };
+        var value = await SnapshotUploader.RunAsync(context, lease, 0, _stamp, 0, default, layerBytes: 4096, default);
+        _archived[shard] = open.Last;
+        return (value, context.Counters.Bytes);
     }
 
     /// <summary>Writes a cluster description.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -47,6 +48,31 @@ public sealed class GoogleStoreTests : HttpStoreTests, IDisposable
         Assert.Equal("backup@localhost", (string?)JsonNode.Parse(Base64Url.DecodeFromChars(token[1]))!["iss"]);
         Assert.True(key.VerifyData(Encoding.ASCII.GetBytes($"{token[0]}.{token[1]}"), Base64Url.DecodeFromChars(token[2]),
             HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1));
+    }
+
+    [Fact]
+    public async Task The_machines_credentials_are_looked_for_again_after_a_failure()
+    {
+        using var metadata = new HttpListener();
+        var endpoint = S3Proxy.FreeEndpoint();
+        metadata.Prefixes.Add(endpoint.ToString());
+        metadata.Start();
+        var environment = new Dictionary<string, string> { ["GCE_METADATA_HOST"] = endpoint.Authority };
+        var tokens = new GoogleTokens(null, NewBucket().Location! with { Environment = environment.GetValueOrDefault });
+
+        var refused = tokens.GetAsync(default);
+        await AnswerAsync(404, "no such account");
+        Assert.Contains("no Google credentials", (await Assert.ThrowsAsync<ObjectStoreException>(() => refused)).Message);
+        var issued = tokens.GetAsync(default);
+        await AnswerAsync(200, """{ "access_token": "token", "expires_in": 3600, "token_type": "Bearer" }""");
+        Assert.Equal("token", await issued);
+
+        async Task AnswerAsync(int status, string body)
+        {
+            var response = (await metadata.GetContextAsync()).Response;
+            response.StatusCode = status;
+            response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
+        }
     }
 
     protected override StoreAddress NewBucket() => StoreAddress.Parse(_server.Url());

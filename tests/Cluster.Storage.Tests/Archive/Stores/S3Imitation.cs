@@ -43,6 +43,12 @@ internal sealed class S3Imitation : IDisposable
     /// <summary>One bit of the next body flips on the way.</summary>
     public bool DamagesNextBody { get; set; }
 
+    /// <summary>The bucket's policy. It sees each request.</summary>
+    public Func<HttpListenerRequest, bool> Denies { get; init; } = static _ => false;
+
+    /// <summary>The next request gets 503 with this Retry-After.</summary>
+    public string? RetryAfter { get; set; }
+
     public void Dispose() => _listener.Close();
 
     private async Task AcceptAsync()
@@ -71,6 +77,10 @@ internal sealed class S3Imitation : IDisposable
             (response.StatusCode, response.ContentLength64) = (answer.Status, answer.Body.Length);
             if (answer.Tag is not null)
                 response.Headers["ETag"] = answer.Tag;
+            if (answer.Status == 503)
+                (response.Headers["Retry-After"], RetryAfter) = (RetryAfter, null);
+            if (_vendor.NamesRegion)
+                response.Headers["x-amz-bucket-region"] = _vendor.Region;
             if (_vendor.Kms)
                 response.Headers["x-amz-server-side-encryption"] = "aws:kms";
             if (context.Request.HttpMethod != "HEAD")
@@ -87,6 +97,10 @@ internal sealed class S3Imitation : IDisposable
     {
         if (_vendor.Region is { } region && request.Headers["Authorization"]!.Split('/')[2] != region)
             return Error(400, "AuthorizationHeaderMalformed");
+        if (RetryAfter is not null)
+            return Error(503, "ServiceUnavailable");
+        if (Denies(request))
+            return Error(403, "AccessDenied");
         if (_vendor.RefusesChecksums && request.Headers.AllKeys.Any(static key => key!.Contains("-checksum-", StringComparison.Ordinal)))
             return Error(400, "InvalidArgument");
         if (DamagesNextBody && body.Length > 0)

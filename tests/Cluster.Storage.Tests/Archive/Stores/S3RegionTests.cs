@@ -31,10 +31,24 @@ public sealed class S3RegionTests : IDisposable
         Assert.Equal(StoreProtections.All, store.Protections);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("ap-south-1")]
+    public async Task Without_a_region_in_the_address_the_one_that_the_server_names_is_used(string? ofEnvironment)
+    {
+        using var server = new S3Imitation(new S3Vendor { Region = "eu-west-1", NamesRegion = true });
+        var environment = new Dictionary<string, string?> { ["HOME"] = _home.FullName, ["AWS_REGION"] = ofEnvironment };
+        var options = server.Options with { Region = null, Environment = environment.GetValueOrDefault };
+        await using S3ObjectStore writer = await S3ObjectStore.OpenAsync(options), reader = S3ObjectStore.OpenForReading(options);
+        Assert.Equal(StoreProtections.All, writer.Protections);
+        await writer.PutAsync("a", ObjectContent.FromBytes(new byte[3]), PutCondition.IfAbsent);
+        Assert.Equal(3, (await reader.FindAsync("a"))?.Bytes);
+    }
+
     [Fact]
     public async Task A_wrong_region_is_refused_with_the_remedy()
     {
-        using var server = new S3Imitation(new S3Vendor { Region = "eu-west-1" });
+        using var server = new S3Imitation(new S3Vendor { Region = "eu-west-1", NamesRegion = true });
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => S3ObjectStore.OpenAsync(server.Options));
         Assert.Contains("region=NAME", error.Message, StringComparison.Ordinal);
     }

@@ -56,4 +56,7 @@ internal sealed record S3Vendor
 
     /// <summary>Null: any.</summary>
     public string? Region { get; init; }
+
+    /// <summary>Each response has the header that names <see cref="Region"/>.</summary>
+    public bool NamesRegion { get; init; }
 }

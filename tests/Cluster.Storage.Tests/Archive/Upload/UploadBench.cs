@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
@@ -30,6 +31,8 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public ArchiveInfo? Info { get; init; }
 
+    public RetentionPolicy? Retention { get; init; }
+
     /// <summary>Applies to archivers started from now on.</summary>
     public AgeRecipient Recipient { get; set; } = ArchiveBench.Identity.Recipient;
 
@@ -57,6 +60,7 @@ internal sealed class UploadBench : IAsyncDisposable
             Recipients = Encrypt ? [Recipient] : [],
             Retries = retries,
             Info = Info,
+            Retention = Retention,
         });
         _archivers.Add(archiver);
         await archiver.RenewLeaseAsync(CancellationToken.None);

@@ -19,8 +19,6 @@ public sealed class ClusterSqliteException : SqliteException
 
     internal bool IsStreamExpired { get; private init; }
 
-    internal bool IsSnapshotLost { get; init; }
-
     internal static ClusterSqliteException NotCommitted(string cause, bool isStreamExpired = false) =>
         new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsStreamExpired = isStreamExpired };
 

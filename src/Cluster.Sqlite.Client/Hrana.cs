@@ -195,7 +195,7 @@ internal static class Hrana
     private static ClusterSqliteException ReadError(JsonElement error)
     {
         int code = error.GetProperty("extended_code").GetInt32();
-        bool isSnapshotLost = error.Text("code") == "SNAPSHOT_LOST", isTransient = (code & 0xff) == SQLITE_BUSY && !isSnapshotLost;
-        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient) { IsSnapshotLost = isSnapshotLost };
+        bool isTransient = (code & 0xff) == SQLITE_BUSY && error.Text("code") != "SNAPSHOT_LOST";
+        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient);
     }
 }

@@ -8,8 +8,8 @@ namespace Cluster.Sqlite.Client;
 /// I1. A command is repeated, and an error is transient, only if nothing of that command was or can be committed.
 /// I2. No statement of a transaction runs outside it. After the loss of its stream, all fail until the application ends it.
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
-/// I4. While a reader is open, a statement runs in the state of that reader's query and the connection's own commits, or fails.
-///     Without Strict Readers, a query that would fail reads the newest state. The old one keeps its name, so a write still fails.
+/// I4. With Strict Readers, a statement under an open reader runs in the state of that reader's query and the connection's own commits,
+///     or fails.
 /// </summary>
 internal sealed class Session(RemoteDatabase database) : IDisposable
 {
@@ -68,7 +68,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         else _turn.Wait(call.Cancellation);
         try
         {
-            if (!call.IsAside) ChooseSnapshot(statements, call);
+            if (database.Settings.StrictReaders && !call.IsAside) ChooseSnapshot(statements, call);
             return await RepeatAsync(statements, call).ConfigureAwait(false);
         }
         catch (ClusterSqliteException error) when (error.IsTransient && statements is [{ Kind: StatementKind.Rollback }])
@@ -193,10 +193,6 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             {
                 await call.PauseAsync().ConfigureAwait(false);
             }
-            catch (ClusterSqliteException error) when (error.IsSnapshotLost && !database.Settings.StrictReaders && OnlyReads(statements))
-            {
-                _holds = false; // I4
-            }
             catch (ClusterSqliteException error) when (error.IsMissingDatabase && mayCreate)
             {
                 mayCreate = false;
@@ -205,13 +201,11 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
     }
 
-    private bool OnlyReads(Statement[] statements) =>
-        !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
-
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        bool onlyReads = OnlyReads(statements), holds = _holds, closes = onlyReads && _baton is null && !holds;
+        bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
+        bool holds = _holds, closes = onlyReads && _baton is null && !holds;
         var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys, holds, _snapshot);
 
         // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.

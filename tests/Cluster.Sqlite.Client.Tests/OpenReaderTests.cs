@@ -35,7 +35,7 @@ public sealed class OpenReaderTests(TestNode node)
     [InlineData(";Local Reads=false")]
     public void A_loop_reads_and_updates_under_its_reader_while_nobody_else_commits(string setting)
     {
-        using var db = TestNode.Open(_database + setting);
+        using var db = TestNode.Open(_database + Strict + setting);
         db.Execute(Schema);
         for (int round = 0; round < 3; round++)
         {
@@ -79,30 +79,23 @@ public sealed class OpenReaderTests(TestNode node)
     [Theory]
     [InlineData("")]
     [InlineData(";Local Reads=false")]
-    public void By_default_a_read_without_its_snapshot_gets_the_newest_state_and_a_write_is_still_refused(string setting)
+    public void By_default_commands_under_a_reader_run_on_the_newest_state(string setting)
     {
         using ClusterSqliteConnection db = TestNode.Open(_database + setting), other = TestNode.Open(_database);
         db.Execute(Schema);
-        using (db.ExecuteReader(Items))
+        for (int round = 1; round <= 2; round++)
         {
+            using var reader = db.ExecuteReader(Items);
             other.Execute(Increment);
-            Assert.Equal([2], db.Query<int>(Value));
-            Assert.Contains(Cause, Assert.Throws<ClusterSqliteException>(() => db.Execute(Increment)).Message);
+            Assert.Equal([2 * round], db.Query<int>(Value));
+            db.Execute($"BEGIN; {Increment}; COMMIT");
         }
-
-        using (db.ExecuteReader(Items))
-        {
-            other.Execute(Increment);
-            Assert.Equal([2], db.Query<int>(Value));
-        }
-
-        Assert.Equal(3, db.ExecuteScalar<int>(Value));
     }
 
     [Fact]
     public void A_forgotten_reader_ends_with_its_command_or_connection_and_its_schema_needs_no_snapshot()
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database), other = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
         db.Execute(Schema);
         using (var command = new ClusterSqliteCommand(Items, db))
         {

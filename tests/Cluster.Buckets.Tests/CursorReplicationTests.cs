@@ -90,6 +90,23 @@ public class CursorReplicationTests : BucketTest
     }
 
     [Fact]
+    public void A_transfer_ends_under_writes_although_its_batches_are_lost_and_read_again()
+    {
+        var (primary, replica) = (Open(), Open("replica"));
+        primary.InsertMany(Docs(0, 20, 3000));
+        for (int round = 0; replica.Status.Sequence == 0; round++)
+        {
+            Assert.InRange(round, 0, 60);
+            primary.Update(new BsonDocument(), new { n = 100 + round });
+            var batch = primary.ReadReplicationBatch(replica.ReplicationCursor, 30_000)!;
+            if (round is 0 or > 6) Apply(replica, batch);
+        }
+
+        CatchUp(primary, replica);
+        AssertSamePages(primary, replica);
+    }
+
+    [Fact]
     public void A_cursor_survives_text_and_JSON()
     {
         var cursor = new ReplicationCursor(long.MaxValue, 3, 2, 1);

@@ -56,7 +56,7 @@ internal sealed class BatchSource(Pager pager, BatchCodec codec) : IDisposable
     private Transfer? TryBegin(ReplicationCursor from)
     {
         if (_transfers.Count == TransfersMax) return null;
-        var transfer = new Transfer(Open(from, int.MaxValue, out var changed), from.Through, changed);
+        var transfer = new Transfer(Open(from, int.MaxValue, out var changed), from, changed);
         transfer.Idle = new Timer(_ => End(transfer));
         _transfers.Add(transfer);
         return transfer;
@@ -127,11 +127,12 @@ internal sealed class BatchSource(Pager pager, BatchCodec codec) : IDisposable
     }
 
     /// <param name="Changed">All pages of the snapshot after <paramref name="Start"/>, in order.</param>
-    private sealed record Transfer(PageSnapshot Snapshot, PageVersion Start, PageVersion[] Changed)
+    private sealed record Transfer(PageSnapshot Snapshot, ReplicationCursor Start, PageVersion[] Changed)
     {
         public Timer? Idle { get; set; }
 
-        public bool Serves(ReplicationCursor from) =>
-            from.Commit == Snapshot.State.Commit && !Start.IsAfter(from.Through) && Changed[^1].IsAfter(from.Through);
+        /// <summary>A replica that did not get the first batch asks with the same cursor again.</summary>
+        public bool Serves(ReplicationCursor from) => from == Start
+            || (from.Commit == Snapshot.State.Commit && !Start.Through.IsAfter(from.Through) && Changed[^1].IsAfter(from.Through));
     }
 }

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Actors.Shards.Core;
+using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Actors.Moves;
@@ -13,7 +15,17 @@ internal static class CopyPositions
 
     public static ReadOnlySpan<byte> Key => KeyBytes;
 
-    /// <param name="lsns">In the order of the parents.</param>
+    /// <summary>
+    /// Changes whenever a shard may have gone on without committed records, which breaks M35. A roll call gives the other replicas new
+    /// incarnations. A sole voter continues by itself, and only its term shows that it has restarted.
+    /// </summary>
+    public static long HistoryOf(Configuration configuration, Term term) =>
+        configuration.Voters.Length == 1 ? -term.Value : configuration.LastIncarnation;
+
+    public static long Combine(IEnumerable<long> histories) =>
+        histories.Aggregate(0L, static (all, one) => unchecked((all * 0x100000001B3) + one));
+
+    /// <param name="lsns">In the order of the parents, and then the combined history.</param>
     public static byte[] ValueOf(long[] lsns)
     {
         var value = new byte[lsns.Length * sizeof(long)];

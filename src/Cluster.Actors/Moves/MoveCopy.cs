@@ -10,8 +10,8 @@ namespace Cluster.Actors.Moves;
 /// Invariants:
 /// I1 A scanned key is at least as new as the replay's position, and is written before any later record. So the last write of a key wins.
 /// I2 Pages are scanned only after the replay has passed the scan of the heads. A live head that the scan has missed is in those records.
-/// I3 M35 holds after every part. Positions are stored only once all children have what was replayed up to them, and the positions that
-///    this attempt begins at are stored before it replays anything. So a crash at any point leaves a copy that the next attempt may keep.
+/// I3 M35 holds after every part. Positions are stored only once all children have what was replayed up to them, and are read only once no
+///    earlier attempt can store any. So a crash at any point leaves a copy that the next attempt may keep, unless a shard has lost records.
 /// </summary>
 /// <param name="begun">The first parent's mark.</param>
 internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout> layout, MoveSettings settings, MoveMark begun)
@@ -32,6 +32,9 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>The newest positions for the first child. Null while none may be stored.</summary>
     private long[]? _noted;
 
+    /// <summary>See <see cref="CopyPositions.HistoryOf"/>. It combines all parents and children.</summary>
+    private long _history;
+
     /// <summary>The scan may meet many keys that the children have.</summary>
     private bool _scansAgain;
 
@@ -40,16 +43,11 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     public async Task RunAsync(bool resumes)
     {
         var moving = await MarkParentsAsync(MovePhase.Moving).ConfigureAwait(false);
-        long[]? kept = resumes && settings.Resumes
-            ? CopyPositions.In((await AskAsync(map.Children[0], new MoveRequest(MoveStep.ReadPositions)).ConfigureAwait(false)).Body.Span)
-            : null;
-        _sorter.IsResumed = _scansAgain = kept is not null;
-        if (kept is not null) client.Journal?.Info("move {Move} keeps the keys that it has copied", begun.Move);
-        for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = kept?[i] ?? moving[i].Mark.Sequence;
+        _sorter.IsResumed = _scansAgain = resumes && settings.Resumes
+            && CopyPositions.In((await ReadPositionsAsync(map.Children[0], 0).ConfigureAwait(false)).Body.Span) is not null;
+        for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = moving[i].Mark.Sequence;
         foreach (int child in map.Children) await WipeAsync(child).ConfigureAwait(false);
-        _noted = settings.Resumes ? [] : null;
-        NotePositions();
-        await WriteAsync().ConfigureAwait(false); // I3
+        if (settings.Resumes) await TakePositionsAsync().ConfigureAwait(false);
         foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
         await AwaitArchiveAsync().ConfigureAwait(false);
 
@@ -86,6 +84,29 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
             cursor = found.Cursor;
         }
     }
+
+    /// <summary>I3: each shard answers only once it has this attempt's mark, which a deposed leader lacks.</summary>
+    private async Task TakePositionsAsync()
+    {
+        var asking = map.Children.Select(child => ReadPositionsAsync(child, _children[child].Lsn))
+            .Concat(map.Parents.Select(parent => ReadPositionsAsync(parent, _replayed[parent])));
+        var replies = await Task.WhenAll(asking).ConfigureAwait(false);
+        _history = CopyPositions.Combine(replies.Select(static reply => reply.Number));
+        if (_sorter.IsResumed)
+        {
+            if (CopyPositions.In(replies[0].Body.Span) is not [.. var kept, var history] || history != _history)
+                throw new CopyBrokenException("a shard has got a new replica, or its only voter has restarted");
+            client.Journal?.Info("move {Move} keeps the keys that it has copied", begun.Move);
+            for (int i = 0; i < kept.Length; i++) _replayed[map.Parents[i]] = kept[i];
+        }
+
+        _noted = [];
+        NotePositions();
+        await WriteAsync().ConfigureAwait(false);
+    }
+
+    private Task<MoveReply> ReadPositionsAsync(int shard, long committed) =>
+        AskAsync(shard, new MoveRequest(MoveStep.ReadPositions, default, committed));
 
     private async Task ScanAsync(int parent)
     {
@@ -187,7 +208,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     private void NotePositions()
     {
         if (_noted is null) return;
-        long[] now = [.. map.Parents.Select(parent => _replayed[parent])];
+        long[] now = [.. map.Parents.Select(parent => _replayed[parent]), _history];
         if (!_noted.AsSpan().SequenceEqual(now)) _sorter.Put(map.Children[0], CopyPositions.Key, CopyPositions.ValueOf(_noted = now));
     }
 

@@ -22,7 +22,7 @@ internal enum MoveStep : byte
     /// <summary>Like <see cref="Mark"/>, but the child leaves out the keys and pages that it has. From feature level 8.</summary>
     AddMissing = 5,
 
-    /// <summary>Returns the <see cref="CopyPositions"/> as a scan would, if the child has them. From feature level 8.</summary>
+    /// <summary>Returns any <see cref="CopyPositions"/> as a scan would, and the shard's history as the number. From level 8.</summary>
     ReadPositions = 6,
 }
 

@@ -144,7 +144,10 @@ internal sealed class MoveKeeper(
         else
         {
             long commit = _store.CommitLsn.Value;
-            new MoveReply(gate.Mark ?? default, commit, read.Through, read.Cursor, gate.Objection, read.Body).SetIn(batch);
+            long number = read.Request is { Step: MoveStep.ReadPositions }
+                ? CopyPositions.HistoryOf(context.Core.Configuration, context.Leadership.Term)
+                : read.Through;
+            new MoveReply(gate.Mark ?? default, commit, number, read.Cursor, gate.Objection, read.Body).SetIn(batch);
             if (read.Request is { Step: MoveStep.ReadLog } asked && gate.Phase == MovePhase.Moving)
             {
                 gate.HoldsWrites = read.Body.Length >= asked.BytesMax

@@ -58,4 +58,48 @@ public sealed class MoveDriverTests
 
         Assert.Equal(isReplaced ? null : "shard 0 has answered: ERR the value is gone", recorded);
     }
+
+    [Fact]
+    public async Task A_resumed_copy_replays_from_the_positions_that_the_first_child_has_once_it_is_fenced()
+    {
+        var router = new ShardRouter(3, new ShardSettings(), TimeProvider.System);
+        var layout = new ShardLayout(ShardMap.Initial(1).WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]));
+        var (client, from) = (new MoveClient(router, TimeProvider.System, static next => next()), 0L);
+        foreach (var queue in Enumerable.Range(0, 3).Select(router.QueueOf))
+        {
+            queue.Attach(() =>
+            {
+                queue.BeginDrain();
+                while (queue.TryTake(out var batch))
+                {
+                    Answer(batch, MoveRequest.Of(batch));
+                    batch.Complete();
+                }
+            });
+        }
+
+        var settings = MoveSettings.Default with { Resumes = true };
+        var copy = new MoveCopy(client, layout.Map, () => layout, settings, new MoveMark(MovePhase.Moving, Move: 1, Attempt: 90));
+
+        await Assert.ThrowsAsync<MoveRefusedException>(() => copy.RunAsync(resumes: true));
+
+        Assert.Equal(20, from);
+
+        void Answer(CommandBatch batch, MoveRequest request)
+        {
+            if (request.Step == MoveStep.Scan && batch.Shard == 0)
+            {
+                from = request.Lsn;
+                batch.SetError(0, "ERR enough");
+                return;
+            }
+
+            // Only a deposed leader, which lacks the fence at LSN 7, still has the positions that another attempt has set back.
+            byte[] value = CopyPositions.ValueOf([request.Lsn < 7 ? 50 : 20, 0]);
+            var put = new byte[KeyOperationWriter.Length(CopyPositions.Key.Length, value.Length, expiresAt: 0)];
+            KeyOperationWriter.Write(put, KeyOperationKind.Put, CopyPositions.Key, value, expiresAt: 0, tag: 0);
+            byte[] body = request.Step == MoveStep.Mark ? new byte[12] : [.. BitConverter.GetBytes(put.Length), .. put];
+            new MoveReply(request.Mark, Lsn: 7, 0, new CopyCursor(CopyCursor.End), Body: body).SetIn(batch);
+        }
+    }
 }

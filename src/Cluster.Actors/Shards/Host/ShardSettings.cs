@@ -5,7 +5,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>Settings of all shards of a node. Every default is the one of hocon/reference.conf.</summary>
 public sealed record ShardSettings
 {
-    /// <summary>After this long without progress a command gets `-UNKNOWN` if it may have been appended, or else a definite error.</summary>
+    /// <summary>After this long without progress a command gets `-UNKNOWN` if it may have been appended, else a definite error.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>A replica that hears no leader for this long, times a random factor of 1 to 1.25, starts an election.</summary>

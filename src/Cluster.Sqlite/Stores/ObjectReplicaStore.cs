@@ -25,6 +25,7 @@ internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
 
     public async Task CheckAsync(CancellationToken cancellation = default)
     {
+        keys.CheckForWriting();
         await ConnectAsync(cancellation).ConfigureAwait(false);
         var files = await this.ListAllAsync(cancellation).ConfigureAwait(false);
         foreach (var newestFirst in files.GroupBy(file => file.Level).Select(level => level.Reverse()))

@@ -14,9 +14,9 @@ internal sealed class ReplicaKeys
     {
         _identities = Parse(identities, AgeKeyFile.ParseIdentities, "identity", "AGE-SECRET-KEY-1");
         _recipients = Parse(recipients, AgeKeyFile.ParseRecipients, "recipient", "age1");
+        AgeRecipient.CheckTogether(_recipients);
         if (_recipients.Length == 0)
             _recipients = [.. _identities.Select(identity => identity.Recipient)];
-        AgeRecipient.CheckTogether(_recipients);
         if (_identities.Length > 0 && !_identities.Any(identity => _recipients.Contains(identity.Recipient)))
             throw new AgeException(AgeProblem.NoMatch, "no identity matches a recipient, so the replica could not be read back");
     }
@@ -34,6 +34,9 @@ internal sealed class ReplicaKeys
         : throw new AgeException(AgeProblem.NoMatch, "the replica is encrypted, and no identity is configured");
 
     public static bool IsEncrypted(Stream stored) => new PeekedStream(stored).IsEncrypted;
+
+    /// <summary>Identities of both kinds can read together, but their recipients cannot stand in for named ones.</summary>
+    public void CheckForWriting() => AgeRecipient.CheckTogether(_recipients);
 
     public void Encrypt(Stream target, Action<Stream> write)
     {

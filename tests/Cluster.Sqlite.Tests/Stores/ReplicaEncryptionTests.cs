@@ -92,6 +92,21 @@ public sealed class ReplicaEncryptionTests : IDisposable
     }
 
     [Fact]
+    public async Task Identities_of_both_kinds_restore_a_replica_but_write_only_with_a_named_recipient()
+    {
+        string hybrid = File.ReadAllText(Fixtures.PathOf("age-hybrid/identity.txt"));
+        string recipient = AgeKeyFile.ParseIdentities(hybrid)[0].Recipient.ToString();
+        await using var both = Open([], [Identity, hybrid]);
+        Assert.Contains("mixed", (await Assert.ThrowsAsync<AgeException>(() => both.CheckAsync())).Message);
+        Assert.Throws<AgeException>(() => Open([Recipient, recipient], [Identity, hybrid]));
+
+        await _history.WriteAsync(Open([], [Identity]), 2);
+        await _history.WriteAsync(Open([recipient], [Identity, hybrid]), 2);
+        Assert.Equal(_history.Latest, await _replica.RestoreAsync(store: both));
+        await Assert.ThrowsAsync<AgeException>(() => _history.WriteAsync(both, 1));
+    }
+
+    [Fact]
     public async Task A_replica_with_plaintext_is_not_continued_with_encryption()
     {
         await _history.WriteAsync(_replica.Store, 1);

@@ -12,12 +12,14 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
 
     private readonly ConcurrentDictionary<string, ArchiveObject> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Names below the root.</summary>
+    /// <summary>Names below the root. The cache forgets the objects that are gone.</summary>
     public async Task<List<string>> ListAsync(string prefix, CancellationToken cancellation)
     {
         var names = new List<string>();
         await foreach (var item in store.ListAsync(root + prefix, cancellation).ConfigureAwait(false))
             names.Add(item.Name[root.Length..]);
+        foreach (var gone in _known.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).Except(names))
+            _known.TryRemove(gone, out _);
         return names;
     }
 
@@ -48,8 +50,6 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
         }).ConfigureAwait(false);
         return [.. found];
     }
-
-    public void Forget(string sideName) => _known.TryRemove(sideName, out _);
 
     /// <summary>The range in the name of an archived segment or its side object; null for other names.</summary>
     public static Log.SegmentName? SegmentOf(string name) =>

@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Tests.Archive.Layout;
 using Xunit;
 
@@ -66,6 +67,23 @@ public sealed class RetentionTests
         await bench.CatchUpAsync(archiver, shard);
         await clearing.RunAsync(policy, CancellationToken.None);
         await bench.AssertRestoredAsync(shard);
+    }
+
+    [Fact]
+    public async Task The_archiver_forgets_the_side_objects_that_a_listing_no_longer_has()
+    {
+        using var shard = new ReplicatedShard(3, replicas: 1);
+        await using var bench = new UploadBench();
+        shard.Write(3);
+        await bench.CatchUpAsync(await bench.StartAsync(0), shard);
+        var sides = new SideReader(bench.Store, UploadBench.Root.Path, ArchiveBench.Retries);
+        var names = await sides.ListAsync("tails/", default);
+        string[] side = [names.First(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side)];
+        Assert.Single(await sides.ReadAsync(side, names, default));
+        bench.Store.Place(UploadBench.Root.Path + side[0], null);
+        Assert.Single(await sides.ReadAsync(side, names, default));
+        await sides.ListAsync("tails/", default);
+        Assert.Empty(await sides.ReadAsync(side, names, default));
     }
 
     [Fact]

@@ -66,10 +66,15 @@ internal sealed class GoogleTokens(string? named, StoreLocation location)
 
     private async Task<ITokenAccess> OfMachineAsync(CancellationToken cancellation)
     {
-        var machine = location.Variable("GCE_METADATA_HOST") is { } host
-            ? new ComputeCredential(new($"http://{host}/computeMetadata/v1/instance/service-accounts/default/token"))
-            : new ComputeCredential();
+        var host = location.Variable("GCE_METADATA_HOST");
+        var machine = host is null
+            ? new ComputeCredential()
+            : new ComputeCredential(new($"http://{host}/computeMetadata/v1/instance/service-accounts/default/token"));
         ITokenAccess credential = GoogleCredential.FromComputeCredential(machine).CreateScoped(Scope);
+
+        // On a machine that is known to be Google's, a slow or failed token is a passing error, and no sign of missing credentials.
+        if (host is null && await ComputeCredential.IsRunningOnComputeEngine().WaitAsync(cancellation).ConfigureAwait(false))
+            return credential;
         await credential.GetAccessTokenForRequestAsync(cancellationToken: cancellation)
             .WaitAsync(MachineTimeout, location.Retries.Time, cancellation).ConfigureAwait(false);
         return credential;

@@ -48,6 +48,8 @@ internal static class BugHunt
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },
             (_, SeamBug.ReadAfterSeal) =>
                 options with { Reads = ReadMode.Lease, Scenario = Scenario.Scripted, Script = Script.Of(StaleRead.AfterSplit) },
+            (_, SeamBug.SessionOfParentAccepted) =>
+                options with { Scenario = Scenario.Scripted, Script = Script.Of(RepeatedName.AfterSplit) },
             (_, SeamBug.MarkNeedsSpace) => options with { Scenario = Scenario.Scripted, Script = Script.Of(FullDiskTests.FillDuringMove) },
             (_, SeamBug.RenameMissed) => options with { Renames = true },
             (_, SeamBug.OwnersCollide) => options with { Shards = 2 },

@@ -88,13 +88,13 @@ internal sealed class Script(SimulatedWorld world)
     }
 
     /// <summary>Sends a batch on a new connection. The function that it returns waits for the first reply.</summary>
-    public Func<string> Send(SimulatedNode node, Action<CommandBatch> fill, Action<CommandBatch?>? done = null)
+    public Func<string> Send(SimulatedNode node, Action<CommandBatch> fill, Action<CommandBatch?>? done = null, ShardGroup? shard = null)
     {
         var (connection, batch) = (new Connection(world, node.Process!), CommandBatch.Rent());
         (batch.Session, batch.Policy) = (connection.Session, WritePolicy.Quorum);
         fill(batch);
         (ReplyKind Kind, string Text)? reply = null;
-        new ClientBatch(world, connection, Shard.Id, batch, replies =>
+        new ClientBatch(world, connection, (shard ?? Shard).Id, batch, replies =>
         {
             done?.Invoke(replies);
             reply = replies is null

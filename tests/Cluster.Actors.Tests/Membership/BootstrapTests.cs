@@ -297,7 +297,7 @@ public sealed class BootstrapTests
         Assert.Throws<WireFormatException>(() => BootstrapState.Decode(state.Encode().AsMemory(0, 40), state.Format));
     }
 
-    private sealed class MemoryStore : IBootstrapStore
+    internal sealed class MemoryStore : IBootstrapStore
     {
         public BootstrapState State { get; private set; } = BootstrapState.Empty;
 

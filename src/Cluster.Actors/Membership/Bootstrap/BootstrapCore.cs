@@ -77,6 +77,9 @@ public sealed class BootstrapCore
     {
         var seen = ImmutableArray.CreateBuilder<Guid>();
         seen.Add(_self.Id);
+
+        // B6: a sole founder that knows of a cluster agrees with nobody, so that no other founds a second one before this one has joined.
+        if (_expect == 1 && KnownMember is not null) return seen.ToImmutable();
         foreach (var (id, contact) in _contacts)
             if (now - contact.At <= SeenMicros && IsFounder(contact.Info)) seen.Add(id);
         seen.Sort();
@@ -117,8 +120,8 @@ public sealed class BootstrapCore
         }
 
         var seen = Sees(now);
-        // Of several nodes that would each found a cluster alone, the lowest does. The others join it.
-        if (_expect == 1 && seen[0] == _self.Id) seen = [_self.Id];
+        // Of several nodes that would each found a cluster alone, the lowest does, once all see the same ones. The others join it.
+        if (_expect == 1 && seen[0] == _self.Id && AllSee(seen)) seen = [_self.Id];
         bool agreed = _expect > 0 && (_expect == 1 ? seen.Length == 1 : seen.Length >= _expect) && AllSee(seen);
         if (_state.Stored is { } held)
         {
@@ -132,7 +135,9 @@ public sealed class BootstrapCore
 
         if (KnownMember is { } member) Waiting = $"waiting to be admitted to the cluster of {member.Node.Name} at {member.Node.Remote}";
         else if (_expect == 0) Waiting = "waiting for an existing cluster at the configured seed nodes";
-        else if (_expect == 1 && !agreed) Waiting = $"waiting for {Names([seen[0]])} to form the cluster";
+        else if (_expect == 1 && !agreed) Waiting = seen[0] == _self.Id
+            ? $"waiting until {Names(seen)} see the same new nodes"
+            : $"waiting for {Names([seen[0]])} to form the cluster";
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; "
             + $"seen: {Names(seen)}{Obstacle(seen, unreachableSeed)}";
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";

@@ -38,7 +38,7 @@ public sealed partial class DiscoveryActor
             return;
         }
 
-        if (info.Expect < 2 || info.Expect != _settings.Expect) return;
+        if (info.Expect == 0 || info.Expect != _settings.Expect) return;
         var others = _contacts.Values
             .Where(other => now - other.At <= BootstrapCore.SeenMicros && other.Info.Lineage is null && other.Info.Expect == info.Expect)
             .Where(other => other.Info.Node.Id != info.Node.Id && !info.Sees.Contains(other.Info.Node.Id));

@@ -20,7 +20,7 @@ public sealed class OpenReaderTests(TestNode node)
     private const string Cause = "a reader of this connection is open", Strict = ";Strict Readers=true";
 
     private static readonly string[] Readers =
-        [Items, Items, Items, "VALUES(1), (2)", Items + " WHERE id > 3", "SELECT 1 FROM s LIMIT 1"];
+        [Items, Items, Items, "VALUES(1), (2)", Items + " WHERE id > 3", "SELECT id FROM items, s LIMIT 1"];
 
     private static readonly string[] Commands =
     [

@@ -44,10 +44,16 @@ public sealed partial class PeerLinkTests
                       "Cluster.Actors.Wire.IControlMessage, Cluster.Actors" = control
                     }
                   }
+                  # As in a node. With Akka's defaults, a connection that a stopping system has accepted and never closed holds up all
+                  # messages to its successor for up to two minutes.
                   remote {
+                    enabled-transports = ["akka.remote.sockets"]
+                    sockets.transport-class = "Cluster.Actors.Remoting.SocketTransport, Cluster.Actors"
+                    use-passive-connections = off
+                    transport-failure-detector { heartbeat-interval = 1s, acceptable-heartbeat-pause = 3s }
                     retry-gate-closed-for = 100ms
                     log-remote-lifecycle-events = off
-                    dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4MiB }
+                    dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4MiB, connection-timeout = 2s }
                   }
                 }
                 """));

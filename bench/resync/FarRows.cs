@@ -30,7 +30,7 @@ internal sealed class FarRows(BenchCluster cluster, int megabits, int seconds)
         await Clients.FillAsync(leader, megabits * 125_000L * (seconds + 2) / ValueBytes, ValueBytes, Keys);
         Rates copy, replica;
         cluster.Network.SlowDown(place, megabits);
-        using (await LongLink.OpenAsync(cluster.Network, place, roundTripMs))
+        using (await LongLink.OpenAsync(cluster.Network, [place], roundTripMs))
         {
             copy = await CopyAsync(far);
             far.Start();
@@ -56,7 +56,7 @@ internal sealed class FarRows(BenchCluster cluster, int megabits, int seconds)
         Rates replica;
         string outcome;
         foreach (int place in followers) cluster.Network.SlowDown(place, megabits);
-        using (await LongLink.OpenAsync(cluster.Network, cluster.PlaceOf(leader), roundTripMs))
+        using (await LongLink.OpenAsync(cluster.Network, [cluster.PlaceOf(leader)], roundTripMs))
         {
             await Hold.ForAsync(NoticeTime);
             using var clients = Clients.BeginBeside(leader, ValueBytes, Keys, Pipeline);

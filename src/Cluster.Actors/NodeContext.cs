@@ -28,9 +28,10 @@ public sealed class NodeContext
 
     public required NodeClocks Clocks { get; init; }
 
-    /// <summary>Passes to the clocks which nodes count and what the feature level allows.</summary>
+    /// <summary>Passes to the clocks which nodes count and what the feature level allows. No voter waits for a reader's clock.</summary>
     internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
-        Contact.Self.Id, [.. content.Nodes.Select(node => node.Id)], content.MetaVoters, content.Level >= FeatureLevels.ClockRecords);
+        Contact.Self.Id, [.. content.Nodes.Select(node => node.Id).Where(node => !content.IsReader(node))], content.MetaVoters,
+        content.Level >= FeatureLevels.ClockRecords);
 
     public required TimeProvider Time { get; init; }
 

@@ -27,6 +27,8 @@ internal sealed class Departure(NodeHost host, DepartureMark mark, ILogger log)
     /// <exception cref="ClusterNodeException">The cluster refuses the drain.</exception>
     public async Task<bool> HandOverAsync(int minimum, CancellationToken cancellation)
     {
+        if (Content.IsReader(Self)) minimum = 0;
+
         // A dead member takes no replicas. A busy one may be silent for a moment.
         HashSet<Guid> heard = [];
         int CountTakers()
@@ -74,7 +76,7 @@ internal sealed class Departure(NodeHost host, DepartureMark mark, ILogger log)
     private IEnumerable<Guid> With(NodeDuty duty)
     {
         var content = Content;
-        return content.Nodes.Select(node => node.Id).Where(node => content.MarkOf(node).Duty == duty);
+        return content.Nodes.Select(node => node.Id).Where(node => content.MarkOf(node).Duty == duty && !content.IsReader(node));
     }
 
     private async Task OrderAsync(AdminOperation verb, CancellationToken cancellation)

@@ -23,6 +23,7 @@ public sealed class ReplicatedReadJournal :
     private readonly Store _store;
     private readonly PayloadCodec _codec;
     private readonly EventAdapters _adapters;
+    private readonly bool _readsLocally;
 
     internal ReplicatedReadJournal(ExtendedActorSystem system, Config config)
     {
@@ -36,7 +37,8 @@ public sealed class ReplicatedReadJournal :
             journal = system.Settings.Config.GetConfig(path = ReplicatedPersistence.JournalId);
         }
 
-        PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin"]);
+        PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin", "local-reads"]);
+        _readsLocally = config.GetBoolean("local-reads");
         (_store, _codec) = (PluginSection.StoreOf(system, path, config.WithFallback(journal)), new PayloadCodec(system));
         _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);
     }
@@ -80,7 +82,9 @@ public sealed class ReplicatedReadJournal :
         Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
 
     private Source<string, NotUsed> Ids(bool isLive) =>
-        Stream<string>(() => new Feed(_store, SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+        Stream<string>(() => FeedOf(SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+
+    private Feed FeedOf(string series) => new(_store, series, _readsLocally);
 
     private Source<EventEnvelope, NotUsed> Indexed(string series, Offset? offset, bool isLive)
     {
@@ -90,7 +94,7 @@ public sealed class ReplicatedReadJournal :
             Sequence sequence => Math.Max(0, sequence.Value),
             _ => throw new ArgumentException($"The offset must be a Sequence or NoOffset, not a {offset.GetType().Name}.", nameof(offset)),
         };
-        return Stream(() => new Feed(_store, series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
+        return Stream(() => FeedOf(series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
     }
 
     private Source<EventEnvelope, NotUsed> ById(string id, long first, long last, bool isLive) =>
@@ -105,7 +109,8 @@ public sealed class ReplicatedReadJournal :
         for (var next = partition.HighestAsync(id); ; next = watch.WaitAsync(first - 1))
         {
             long highest = await next.ConfigureAwait(false);
-            await foreach (var page in partition.ReadAsync(series, first, Math.Min(last, highest)).ConfigureAwait(false)) yield return page;
+            var pages = partition.ReadAsync(series, first, Math.Min(last, highest), _readsLocally);
+            await foreach (var page in pages.ConfigureAwait(false)) yield return page;
             first = Math.Max(first, highest + 1);
             if (!isLive || first > last) yield break;
         }

@@ -30,6 +30,27 @@ public class QueryTests(SharedNode shared)
         }
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task Through_a_reader_with_local_reads_no_recovery_or_query_misses_an_event()
+    {
+        await using var voter = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "2");
+        await using var reader = await ClusterNode.StartAsync(options =>
+        {
+            (options.NodeName, options.Settings["cluster.role"], options.Settings["cluster.resp.readonly"]) = ("far", "reader", "on");
+            options.SeedNodes.Add(voter.SeedAddress);
+        });
+        await reader.WaitUntilReplicatedAsync().WaitAsync(Client.Patience);
+        await using var app = new Application([reader.Endpoint], "akka.persistence.query.journal.replicated.local-reads = on");
+        var live = app.ListAsync(app.Queries.EventsByTag("t").Take(30));
+        for (int events = 1; events <= 30; events++)
+        {
+            await app.PersistAsync("id", "x#t");
+            Assert.Equal(events, (await app.ListAsync(app.Queries.CurrentEventsByPersistenceId("id", 0, long.MaxValue))).Length);
+        }
+
+        Assert.Equal(Enumerable.Range(1, 30), (await live).Select(one => (int)one.SequenceNr));
+    }
+
     [Theory, Trait("Tier", "2")]
     [InlineData(1, "forward")]
     [InlineData(3, "redirect")]

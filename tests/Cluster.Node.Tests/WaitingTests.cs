@@ -10,7 +10,7 @@ public class WaitingTests
     private static readonly string[] Durations =
     [
         "Hold.cs", // the means
-        "Fault.cs", "Nemesis.cs", "FailoverScenarios.cs", // how long a fault lasts
+        "Fault.cs", "Nemesis.cs", "FailoverScenarios.cs", "FarReaderScenarios.cs", // how long a fault lasts
         "StarvedPoolTests.cs", // how long memory is short
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured
         "ClockPromises.cs", // the wall clock passes the moment of a restore

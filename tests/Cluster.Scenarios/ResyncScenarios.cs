@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -34,7 +33,7 @@ public class ResyncScenarios(ITestOutputHelper output)
             var clock = Stopwatch.StartNew();
             int rounds = 0;
             do await FillAsync(writer, $"round{++rounds}");
-            while (stays.Any(node => OldestLsn(node) <= end + 1));
+            while (stays.Any(node => node.OldestLsn <= end + 1));
             output.WriteLine($"the log was released after {rounds} rounds, {clock.Elapsed.TotalMilliseconds:F0} ms");
 
             clock.Restart();
@@ -67,8 +66,4 @@ public class ResyncScenarios(ITestOutputHelper output)
             Assert.True(reply.IsOk, reply.ToString());
         }
     }
-
-    /// <summary>The first LSN of the oldest segment, read from its hexadecimal file name.</summary>
-    private static long OldestLsn(Member node) => Directory.EnumerateFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*")
-        .Min(path => long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }

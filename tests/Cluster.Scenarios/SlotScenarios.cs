@@ -45,8 +45,8 @@ public class SlotScenarios(ITestOutputHelper output)
                 using (var writer = cluster.Except(leader)[0].Connect()) await FillAsync(writer, $"round{failover}+");
                 await leader.StartAsync();
                 await cluster.IsWholeAsync();
-                Assert.All(cluster.All, node => Assert.True(OldestLsn(node) <= restart,
-                    $"after failover {failover} the log of {node.Name} begins with LSN {OldestLsn(node)}, the slot holds {restart}"));
+                Assert.All(cluster.All, node => Assert.True(node.OldestLsn <= restart,
+                    $"after failover {failover} the log of {node.Name} begins with LSN {node.OldestLsn}, the slot holds {restart}"));
             }
 
             // A consumer that kept reconnecting has the last value of every key, and received each key's changes in LSN order.
@@ -60,7 +60,7 @@ public class SlotScenarios(ITestOutputHelper output)
                 "CLUSTER", "REPLSLOT", "ADVANCE", "0", "archive", reader.UpTo.ToString(CultureInfo.InvariantCulture), "NOW");
             Assert.True(long.Parse(advanced.Text, CultureInfo.InvariantCulture) > restart, advanced.ToString());
             await FillAsync(last, "afterwards");
-            await Poll.UntilAsync("what the slot held is released", () => cluster.All.All(node => OldestLsn(node) > restart));
+            await Poll.UntilAsync("what the slot held is released", () => cluster.All.All(node => node.OldestLsn > restart));
         }
         catch
         {
@@ -132,8 +132,4 @@ public class SlotScenarios(ITestOutputHelper output)
             Assert.True(reply.IsOk, reply.ToString());
         }
     }
-
-    /// <summary>The first LSN of the oldest segment, read from its hexadecimal file name.</summary>
-    private static long OldestLsn(Member node) => Directory.EnumerateFiles(Path.Combine(node.Folder, "shard-0000"), "wal-*")
-        .Min(path => long.Parse(Path.GetFileName(path).AsSpan(4, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }

@@ -20,7 +20,7 @@ const string Usage = """
       --nodes N [--shards 1000]
     Run options:
       [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
-      [--feeds yes] [--full-disks yes|no] [--bug NAME]
+      [--feeds yes] [--full-disks yes|no] [--readers yes|no] [--bug NAME]
 
     Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.
     """;
@@ -65,6 +65,7 @@ SimulationOptions OptionsOf(ulong seed)
         Scenario = arguments.TryGetValue("--scenario", out string? name) ? Enum.Parse<Scenario>(name, ignoreCase: true) : options.Scenario,
         Moves = arguments.TryGetValue("--moves", out string? moves) ? moves == "yes" : options.Moves,
         FillsDisks = arguments.TryGetValue("--full-disks", out string? fills) ? fills == "yes" : options.FillsDisks,
+        HasReaders = arguments.TryGetValue("--readers", out string? readers) ? readers == "yes" : options.HasReaders,
         HasFeeds = arguments.GetValueOrDefault("--feeds") == "yes",
         Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : options.Recovers,
     };

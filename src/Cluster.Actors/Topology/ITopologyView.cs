@@ -20,6 +20,11 @@ public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, 
 {
     /// <summary>The feature levels that it supports; null if it is unreachable.</summary>
     public FeatureRange? Levels { get; init; }
+
+    /// <summary>Null for a voter.</summary>
+    internal Reader? Reader { get; init; }
+
+    internal bool IsReader => Reader is not null;
 }
 
 /// <summary>A shard as far as this node knows: its leader in the newest term heard of, and its replicas.</summary>
@@ -57,6 +62,11 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
     /// <summary>Those that have the keys.</summary>
     internal IEnumerable<ShardView> Serving => Shards.Where(static shard => shard.Life == ShardLife.Serving);
 
+    internal IEnumerable<NodeView> Readers => Nodes.Where(static node => node.IsReader);
+
+    /// <summary>For clients that know only one primary: the leader of the first shard. All nodes agree on it.</summary>
+    internal NodeView? Primary => Shards is [{ Leader: { } leader }, ..] ? Find(leader) : null;
+
     public static readonly TopologyView Empty = new(0, [], []);
 
     public NodeView? Find(Guid node)
@@ -65,6 +75,13 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
             if (entry.Id == node) return entry;
         return null;
     }
+
+    /// <summary>A node's replicas of the shards that serve.</summary>
+    internal IEnumerable<ReplicaStatus> ReplicasOn(Guid node) => Serving.SelectMany(shard => shard.Replicas).Where(one => one.Node == node);
+
+    /// <summary>Whether clients may be sent to a reader: it is reachable, and none of its copies is being made or has failed.</summary>
+    internal bool IsInService(NodeView reader) => reader.Status is not (NodeStatus.Unreachable or NodeStatus.Down)
+        && ReplicasOn(reader.Id).Select(static one => one.State).DefaultIfEmpty().All(static state => state == ShardState.Replicating);
 
     internal KeyRange KeysOf(ShardView shard) => Map?[shard.Shard].Keys ?? KeyRange.Initial(shard.Shard, Shards.Length);
 

@@ -41,7 +41,8 @@ public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Movi
             else
             {
                 if (content.Map.Is(shard, ShardLife.Serving)) leaders[leader] = leaders.GetValueOrDefault(leader) + 1;
-                if (!known.Learners.IsEmpty || !known.Voters.ToHashSet().SetEquals(content.PlacementOf(shard))) moving++;
+                if (!content.Unsettled(shard, known.Learners).IsEmpty || !known.Voters.ToHashSet().SetEquals(content.PlacementOf(shard)))
+                    moving++;
             }
         }
 

@@ -114,10 +114,7 @@ public sealed partial class TopologyActor
             if (before.Presence != after.Presence)
                 _log.Info("epoch {Epoch} marks node {Node} as {Presence}",
                     _content.Epoch + 1, node.Name, after.Presence.ToString().ToLowerInvariant());
-            if (before.AwaySince == 0 && after.AwaySince != 0)
-                _log.Warning("node {Node} is unreachable: unless it returns within {ReplaceAfter}, "
-                    + "its replicas are re-created on other nodes. CLUSTER REPLACE {Argument} starts that now",
-                    node.Name, _node.Membership.ReplaceAfter, node.Name);
+            if (before.AwaySince == 0 && after.AwaySince != 0) LogAway(next, node);
             else if (before.AwaySince != 0 && after.AwaySince == 0) _log.Info("node {Node} has returned", node.Name);
         }
 
@@ -125,6 +122,15 @@ public sealed partial class TopologyActor
         for (int shard = Shards.ShardId.Meta; shard < next.ShardCount; shard++)
             if (!next.PlacementOf(shard).SequenceEqual(_content.PlacementOf(shard))) moves++;
         if (moves > 0) _log.Info("the placement of {Shards} shards has changed; CLUSTER PLACEMENT shows the progress", moves);
+    }
+
+    private void LogAway(TopologyContent next, NodeEntry node)
+    {
+        if (next.IsReader(node.Id)) _log.Warning("reader {Node} is unreachable", node.Name);
+        else
+            _log.Warning("node {Node} is unreachable: unless it returns within {ReplaceAfter}, "
+                + "its replicas are re-created on other nodes. CLUSTER REPLACE {Argument} starts that now",
+                node.Name, _node.Membership.ReplaceAfter, node.Name);
     }
 
     private const string MetaMoved = "TRYAGAIN the meta shard has another leader now, or none: try again";

@@ -194,12 +194,18 @@ public sealed partial class TopologyActor : UntypedActor, IWithTimers
         var asker = Sender;
         Edit(content => (message.Levels ?? FeatureRange.Unsaid).Refusal(message.Node.Name, content.RequiredLevel) is { } otherLevel
             ? (otherLevel, null)
-            : ("", content.WithAnnounced(message.Node)), error =>
+            : Admit(content, message), error =>
         {
             // Without an answer the node announces itself again.
             if (error.Length == 0) asker.Tell(new TopologyCommitted(_content), Self);
         });
     }
+
+    /// <summary>A new node has its role from its first epoch on, so a reader never gets a vote.</summary>
+    private static (string Error, TopologyContent? Changed) Admit(TopologyContent content, Announce message) =>
+        message.ReadDatabases is not { } databases || content.Find(message.Node.Id) is not null ? ("", content.WithAnnounced(message.Node))
+        : content.Level < FeatureLevels.ClusterState ? (AdminRules.ReadersNeedLevel, null)
+        : ("", content.WithAnnounced(message.Node)!.WithRole(message.Node.Id, databases));
 
     private void PublishPeers()
     {

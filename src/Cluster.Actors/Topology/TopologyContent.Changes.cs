@@ -11,6 +11,23 @@ public sealed partial record TopologyContent
     /// <summary>The shard's desired nodes, preferred leader first.</summary>
     public ImmutableArray<Guid> PlacementOf(int shard) => shard == ShardId.Meta ? MetaVoters : Placements[shard];
 
+    /// <summary>The nodes that should follow the shard without a vote.</summary>
+    internal ImmutableArray<Guid> ReadersOf(int shard) => Readers is not { } readers ? [] :
+        [.. readers.Where(one => one.Follows(Map, shard) && MarkOf(one.Node).Duty == NodeDuty.Serving).Select(one => one.Node)];
+
+    /// <summary>The nodes that should have a replica of the shard, with a vote or without.</summary>
+    internal ImmutableArray<Guid> HoldersOf(int shard) => PlacementOf(shard).AddRange(ReadersOf(shard));
+
+    /// <summary>Those of the shard's learners that are on their way in or out, unlike its readers.</summary>
+    internal ImmutableArray<Guid> Unsettled(int shard, ImmutableArray<Guid> learners) => learners.RemoveRange(ReadersOf(shard));
+
+    internal Reader? ReaderOf(Guid node) => Readers?.FirstOrDefault(reader => reader.Node == node && !reader.IsPromoted);
+
+    internal bool IsReader(Guid node) => ReaderOf(node) is not null;
+
+    /// <summary>Whether the node may get replicas that vote.</summary>
+    internal bool TakesVoters(Guid node) => MarkOf(node).Duty == NodeDuty.Serving && !IsReader(node);
+
     /// <summary>The shard's voters at bootstrap.</summary>
     public ImmutableArray<Guid> BirthOf(int shard) => Life?.BirthOf(shard) ?? PlacementOf(shard);
 
@@ -46,6 +63,20 @@ public sealed partial record TopologyContent
         else nodes.Add(announced);
         return this with { Epoch = Epoch + 1, Nodes = nodes.ToImmutable(), Life = life };
     }
+
+    /// <param name="databases">Those that it follows as a reader. 0 makes it a voter.</param>
+    internal TopologyContent? WithRole(Guid node, int databases)
+    {
+        var old = ReaderOf(node);
+        if (databases == (old?.Databases ?? 0)) return null;
+        var next = databases == 0 ? old! with { IsPromoted = true } : new Reader(node, databases);
+        return this with { Epoch = Epoch + 1, Readers = [.. (Readers ?? []).Where(reader => reader.Node != node), next] };
+    }
+
+    /// <summary>New voters give up the copies that the placement has no use for.</summary>
+    internal TopologyContent? WithoutPromoted() => Readers?.Any(static reader => reader.IsPromoted) == true
+        ? this with { Epoch = Epoch + 1, Readers = Readers.Value.RemoveAll(static reader => reader.IsPromoted) }
+        : null;
 
     public TopologyContent? WithMark(NodeMark mark) =>
         MarkOf(mark.Node) == mark || Find(mark.Node) is null
@@ -92,6 +123,7 @@ public sealed partial record TopologyContent
         {
             Epoch = Epoch + 1,
             Nodes = Nodes.RemoveAll(n => n.Id == node),
+            Readers = Readers?.RemoveAll(reader => reader.Node == node),
             Life = life with { Marks = life.Marks.RemoveAll(m => m.Node == node), Left = life.Left.Add(node) },
         };
     }

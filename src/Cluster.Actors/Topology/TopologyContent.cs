@@ -66,6 +66,9 @@ public sealed partial record TopologyContent(
     /// <summary>Adds the fields that need <see cref="FeatureLevels.ClusterState"/>.</summary>
     private const byte StateFormat = 8;
 
+    /// <summary>Adds the readers, which need the same level.</summary>
+    private const byte ReadersFormat = 9;
+
     private static readonly ConcurrentDictionary<int, ShardMap> InitialMaps = [];
 
     /// <summary>How many numbers shards have had. After a move, not all of those serve.</summary>
@@ -84,6 +87,10 @@ public sealed partial record TopologyContent(
     /// <summary>The cluster from whose archive this one was restored.</summary>
     [AddedField]
     internal Guid? RestoredFrom { get; init; }
+
+    /// <summary>Null if there are none.</summary>
+    [AddedField]
+    internal ImmutableArray<Reader>? Readers { get; init => field = value is { IsEmpty: false } ? value : null; }
 
     internal ShardMap Map => Layout?.Map ?? InitialMaps.GetOrAdd(ShardCount, ShardMap.Initial);
 
@@ -159,6 +166,7 @@ public sealed partial record TopologyContent(
         if (SharedConfig is not null) format = SharedConfigFormat;
         if (Layout is not null) format = LayoutFormat;
         if (IsStandalone is not null || SnapshotOrderedAt is not null || RestoredFrom is not null) format = StateFormat;
+        if (Readers is not null) format = ReadersFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -190,6 +198,7 @@ public sealed partial record TopologyContent(
             if (IsStandalone is { } isStandalone) to.Bool(isStandalone);
             to.I64(SnapshotOrderedAt ?? 0);
             to.Guid(RestoredFrom ?? Guid.Empty);
+            if (Readers is { } readers) Reader.Write(to, readers);
             to.Bool(Layout is not null);
         }
 
@@ -199,9 +208,9 @@ public sealed partial record TopologyContent(
     internal static TopologyContent Read(ref WireReader from)
     {
         byte version = from.U8();
-        if (version is 0 or > StateFormat)
+        if (version is 0 or > ReadersFormat)
             throw new WireFormatException(
-                $"expected topology format {FirstFormat} to {StateFormat}, got {version}") { IsOfNewerBuild = version != 0 };
+                $"expected topology format {FirstFormat} to {ReadersFormat}, got {version}") { IsOfNewerBuild = version != 0 };
         var clusterId = from.Guid();
         long epoch = from.I64();
         int replicas = from.I32();
@@ -236,6 +245,7 @@ public sealed partial record TopologyContent(
                 IsStandalone = from.Bool() ? from.Bool() : null,
                 SnapshotOrderedAt = from.I64() is not 0 and var time ? time : null,
                 RestoredFrom = from.Guid() is var cluster && cluster != Guid.Empty ? cluster : null,
+                Readers = version >= ReadersFormat ? Reader.ReadAll(ref from) : null,
             };
             if (!from.Bool()) return content;
         }

@@ -41,7 +41,7 @@ internal static class JournalCommands
             Changing(EventChanges.Append)),
         Of("journal.delete", -4, Writes, OneKey, "key id last [claim]", "Deletes the oldest events of a persistence id.",
             Changing(EventChanges.Delete, claimAt: 4)),
-        Of("journal.read", 5, Reads, OneKey, "key series first last", "Returns a page of events or persistence ids.",
+        Of("journal.read", -5, Reads, OneKey, "key series first last [REACHED]", "Returns a page of events or persistence ids.",
             UnlessDropping(SeriesReads.Read)),
         Of("journal.last", -3, Reads, new(2, -1), "series key [key ...]", "Returns the highest numbers of a series.", SeriesReads.Last),
         Of("journal.close", -4, Writes, new(3, -1), "series time key [key ...]", "Makes all later events get a higher time.",

@@ -16,6 +16,7 @@ internal static class SeriesReads
     {
         var series = new Series(call.Keys);
         Open(ref series, call[1], call[2]);
+        if (call.Count > 5) RequireReached(ref call, series.Last);
         bool isIndex = call[2][0] is JournalKeys.All or JournalKeys.Tag;
         var page = call.Keys.RentBuffer();
         long hidden = call[2][0] == JournalKeys.Events ? new StoredNumber(call.Keys, JournalKeys.Deletion).Read(call[1], call[2][1..]) : 0;
@@ -91,6 +92,15 @@ internal static class SeriesReads
     {
         for (int key = firstKey; key < end; key++)
             if (!call.Keys.Staged.Range.Owns(0, call[key])) throw new CommandLimitException("CROSSSLOT a partition is in another shard");
+    }
+
+    /// <summary>C88: numbers rise along the log, so a replica whose series has reached the end of a range has the whole range.</summary>
+    private static void RequireReached(ref CommandCall call, long last)
+    {
+        if (call.Count > 6 || !System.Text.Ascii.EqualsIgnoreCase(call[5], "REACHED"u8))
+            throw new CommandLimitException("ERR syntax error");
+        if (last < call.Number(4) || PartitionState.Of(call.Keys, call[1]) is [PartitionState.Migrating, ..])
+            throw new CommandLimitException("BEHIND this replica has not reached the end of that range");
     }
 
     private static void ReplyWithLast(ref CommandCall call, int firstKey)

@@ -75,6 +75,7 @@ public static class SubcommandTable
             new("replicas", 3, Admin, "count", "Sets the number of replicas per shard."),
             new("replslot", -3, Admin, "action [argument ...]", "Manages replication slots."),
             new("reshard", -3, Admin, "action [argument ...]", "Changes the number or the keys of the shards."),
+            new("role", -4, Admin, "node <VOTER | READER [database ...]>", "Makes a node a voter or a reader."),
             new("scope", -2, None, "[NODE | CLUSTER]", "Shows or sets which keys DBSIZE and SCAN cover."),
             new("session", -3, None, "<NEW | id sequence>", "Makes the next write safe to repeat."),
             new("shards", 2, None, "", "Lists the shards and their replicas."),

@@ -19,9 +19,14 @@ internal sealed class Connection : IDisposable
     private readonly Channel<Call> _unsent = Channel.CreateUnbounded<Call>(new() { SingleReader = true });
     private readonly ConcurrentQueue<Call> _sent = new();
     private readonly CancellationTokenSource _closing = new();
+    private readonly bool _readsLocally;
     private Exception? _failure;
 
-    public Connection(StoreSettings settings, uint turn, DnsEndPoint? redirect) => _ = Task.Run(() => RunAsync(settings, turn, redirect));
+    public Connection(StoreSettings settings, uint turn, DnsEndPoint? redirect, bool readsLocally = false)
+    {
+        _readsLocally = readsLocally;
+        _ = Task.Run(() => RunAsync(settings, turn, redirect));
+    }
 
     public string Node { get; private set; } = "the embedded node";
 
@@ -74,6 +79,7 @@ internal sealed class Connection : IDisposable
         // Under these policies a failover may lose acknowledged events and leases.
         var policy = (await AskAsync("CLUSTER", "POLICY")).Bytes.AsSpan();
         if (policy.StartsWith("local"u8) || policy.StartsWith("ack-n"u8)) await AskAsync("CLUSTER", "POLICY", "quorum");
+        if (_readsLocally) await AskAsync("READONLY");
 
         async Task<Reply> AskAsync(params string[] words)
         {

@@ -51,7 +51,8 @@ internal sealed class Partition
     }
 
     /// <summary>The entries of a range, page by page. The next page travels while the caller works.</summary>
-    public async IAsyncEnumerable<List<Entry>> ReadAsync(string series, long first, long last)
+    /// <param name="isLocal">A replica is asked first. The series must have reached <paramref name="last"/> on the leader (C88).</param>
+    public async IAsyncEnumerable<List<Entry>> ReadAsync(string series, long first, long last, bool isLocal = false)
     {
         for (var next = first <= last ? Ask(Math.Max(first, 0)) : null; next is not null;)
         {
@@ -60,7 +61,23 @@ internal sealed class Partition
             if (page[1].Bytes is { Length: > 0 } bytes) yield return Entry.ReadAll(bytes);
         }
 
-        Task<Reply> Ask(long from) => CallAsync(Request.Of("JOURNAL.READ", Key, series).Add(from).Add(Math.Max(last, 0)));
+        Task<Reply> Ask(long from)
+        {
+            var read = Request.Of("JOURNAL.READ", Key, series).Add(from).Add(Math.Max(last, 0));
+            return isLocal ? ReadLocallyAsync(read) : CallAsync(read);
+        }
+    }
+
+    private async Task<Reply> ReadLocallyAsync(Request read)
+    {
+        try
+        {
+            return await _store.LocalRoute.CallAsync(new Request().Add(read).Add("REACHED")).ConfigureAwait(false);
+        }
+        catch (RefusedException refusal) when (refusal.Code == "BEHIND")
+        {
+            return await CallAsync(read).ConfigureAwait(false);
+        }
     }
 
     private async Task<Reply> CallAsync(Func<Route> route, Request request, TimeSpan? timeout)

@@ -19,6 +19,9 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
     private DnsEndPoint? _redirect;
     private uint _turn = (uint)Random.Shared.Next();
 
+    /// <summary>Replicas answer its reads.</summary>
+    public bool ReadsLocally { get; init; }
+
     /// <exception cref="IOException">The command was refused, or its outcome is unknown after the timeout.</exception>
     /// <param name="current">Gives the route for each repetition. Commands that a move has parted must not keep redirecting one.</param>
     public async Task<Reply> CallAsync(Request request, TimeSpan? timeout = null, Func<Route>? current = null)
@@ -53,7 +56,7 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
         lock (_lock)
         {
             if (_connection is not null) return _connection;
-            _connection = new Connection(settings, _turn, _redirect);
+            _connection = new Connection(settings, _turn, _redirect, ReadsLocally);
             _closing = life.Register(_connection.Dispose);
             return _connection;
         }

@@ -14,7 +14,7 @@ internal sealed class Store
 
     public Store(StoreSettings settings, CancellationToken life)
     {
-        (Settings, Life) = (settings, life);
+        (Settings, Life, LocalRoute) = (settings, life, new Route(settings, life) { ReadsLocally = true });
         Partitions = [.. HashTags.Select((tag, number) => new Partition(this, number, $"journal:{Settings.Name}:{{{tag}}}"))];
     }
 
@@ -23,6 +23,9 @@ internal sealed class Store
     public Partition[] Partitions { get; }
 
     public CancellationToken Life { get; }
+
+    /// <summary>For all shards.</summary>
+    public Route LocalRoute { get; }
 
     /// <summary>The connections that live queries may hold for themselves.</summary>
     public SemaphoreSlim WatchConnections { get; } = new(32);

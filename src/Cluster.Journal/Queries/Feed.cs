@@ -6,7 +6,7 @@ namespace Akka.Persistence.Replicated;
 /// Reads a series of all partitions in the order of offsets. C43: it closes every partition through a time before it reads up to that
 /// time, so no entry can appear behind an offset that it has given out.
 /// </summary>
-internal sealed class Feed(Store store, string series)
+internal sealed class Feed(Store store, string series, bool readsLocally = false)
 {
     /// <summary>C87: a migrated event has this time, in the year 2001, plus its place in the order of its table.</summary>
     public const long MigratedTime = 1_000_000_000_000_000, OrderingMax = MigratedTime / 2;
@@ -41,7 +41,7 @@ internal sealed class Feed(Store store, string series)
 
             lasts = await shards.AskAsync(Request.Of("JOURNAL.CLOSE", series).Add(horizon)).ConfigureAwait(false);
             var cursors = store.Partitions.Select(one =>
-                new Cursor(one, one.ReadAsync(series, TimeReadIn(one, after) + 1, Math.Min(horizon, lasts[one.Number]))));
+                new Cursor(one, one.ReadAsync(series, TimeReadIn(one, after) + 1, Math.Min(horizon, lasts[one.Number]), readsLocally)));
             await foreach (var page in MergeAsync([.. cursors]).ConfigureAwait(false)) yield return page;
             after = OffsetOf(horizon, store.Partitions[^1].Number);
         }

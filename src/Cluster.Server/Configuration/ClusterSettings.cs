@@ -24,6 +24,9 @@ public sealed record ClusterSettings
 
     public required string Region { get; init; }
 
+    /// <summary>Bit N is database N. Null unless the node is to join as a reader.</summary>
+    internal int? ReadDatabases { get; init; }
+
     public required int Shards { get; init; }
 
     /// <summary>The count is a number and not `auto`.</summary>
@@ -140,6 +143,8 @@ public sealed record ClusterSettings
     public required NotificationFlags Notifications { get; init; }
 
     public required bool RespTls { get; init; }
+
+    internal bool RespReadOnly { get; init; }
 
     /// <summary>An empty host or port 0 falls back to <see cref="Resp"/>.</summary>
     public required Endpoint RespAnnounced { get; init; }

@@ -93,6 +93,7 @@ public static class SettingsLoader
     {
         var seeds = reader.TextList(SeedNodesKey, "a list of addresses, [\"akka.tcp://NAME@HOST:PORT\", …]");
         int expect = BootstrapExpect(reader, seeds.Count);
+        int? readDatabases = ReadDatabases(reader);
         return new ClusterSettings
         {
             Name = reader.Text("cluster.name"),
@@ -102,7 +103,8 @@ public static class SettingsLoader
             Shards = ShardsOf(reader, expect),
             NamesShards = reader.Text("cluster.shards") != "auto",
             Replicas = reader.Integer("cluster.replicas", 1, 7),
-            BootstrapExpect = expect,
+            ReadDatabases = readDatabases,
+            BootstrapExpect = readDatabases is null ? expect : 0,
             CommitPolicy = CommitPolicyOf(reader),
             Reads = reader.Choice("cluster.reads", ("quorum", ReadMode.Quorum), ("lease", ReadMode.Lease)),
             ClockDriftPercent = reader.Integer("cluster.clock-drift-percent", 1, 50),
@@ -161,6 +163,7 @@ public static class SettingsLoader
             ClientLimits = ClientSettings.Limits(reader),
             Notifications = ClientSettings.Notifications(reader),
             RespTls = reader.Switch("cluster.resp.tls"),
+            RespReadOnly = reader.Switch("cluster.resp.readonly"),
             SentinelPort = reader.Port("cluster.sentinel.port"),
             SentinelMasterName = reader.Text("cluster.sentinel.master-name"),
             RespAnnounced = new Endpoint(reader.Text("cluster.resp.announce-host"), reader.Port("cluster.resp.announce-port")),
@@ -243,6 +246,15 @@ public static class SettingsLoader
         return WritePolicy.TryParse(reader.Text(key), out var policy)
             ? policy
             : throw reader.Wrong(key, "local, ack-n N, quorum, all or regions N");
+    }
+
+    private static int? ReadDatabases(SettingsReader reader)
+    {
+        const string Key = "cluster.reader-databases", Expected = "a list of numbers from 0 to 15, such as [0, 3]";
+        var listed = reader.TextList(Key, Expected);
+        int databases = Actors.Topology.Reader.DatabasesOf(listed) ?? throw reader.Wrong(Key, Expected);
+        if (reader.Choice("cluster.role", ("voter", false), ("reader", true))) return databases;
+        return listed.Count == 0 ? null : throw reader.Wrong(Key, "[], or cluster.role = reader");
     }
 
     private static int BootstrapExpect(SettingsReader reader, int seeds) =>

@@ -26,6 +26,8 @@ internal static partial class SettingsRules
         Require(settings.FreeBytesHigh >= settings.FreeBytesLow,
             $"cluster.free-bytes-high: expected at least cluster.free-bytes-low ({settings.FreeBytesLow} bytes), "
             + $"got {settings.FreeBytesHigh} bytes");
+        Require(settings.ReadDatabases is null || settings.SeedNodes.Length > 0,
+            "cluster.role = reader needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
         Require(settings.BootstrapExpect <= 1 || settings.SeedNodes.Length > 0,
             $"cluster.bootstrap-expect = {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
         Require(settings.BootstrapExpect > 0 || settings.SeedNodes.Length > 0,

@@ -7,10 +7,10 @@ import { ask, poll } from './api.js';
  * @typedef {{ version: string, uptimeSeconds: number, clients: number, memoryLimitBytes: number, diskFreeBytes: number | null,
  *   samples: Sample[] }} Usage
  * @typedef {{ name: string, status: string, duty: string, resp: string, replicas: number, leads: number, usage: Usage | null,
- *   mayStop: boolean, neededBecause?: string }} NodeRow
+ *   mayStop: boolean, neededBecause?: string, role?: 'reader', lag?: { records: number, millis: number } }} NodeRow
  * @typedef {{ node: string, state: string, votes: boolean, lagRecords: number | null }} Replica
  * @typedef {{ shard: number, leader: string | null, spare: number, keys: number | null, bytes: number | null,
- *   operationsPerSecond: number, replicas: Replica[] }} Shard
+ *   operationsPerSecond: number, replicas: Replica[], readers?: Replica[] }} Shard
  * @typedef {{ move: number, state: string, parents: number[], children: number[], copiedBytes: number, totalBytes: number,
  *   bytesPerSecond: number, reason: string }} Move
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,

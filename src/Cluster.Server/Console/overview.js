@@ -108,10 +108,12 @@ function nodes(overview) {
 }
 
 /** @param {NodeRow} node */
-function nodeName({ name, status, duty, resp, usage, mayStop, neededBecause }) {
+function nodeName({ name, status, duty, resp, usage, mayStop, neededBecause, role, lag }) {
   const tone = status === 'up' ? 'good' : status === 'unreachable' ? 'bad' : 'warn';
   return h('div', 'name', h('h3', `dot ${tone}`, name), status !== 'up' && badge(status, tone), duty !== 'serving' && badge(duty, 'warn'),
+    role && badge(role, ''),
     h('p', { class: 'muted', title: usage ? `Release ${usage.version}` : undefined }, resp, usage && ` · up ${age(usage.uptimeSeconds)}`),
+    role && h('p', 'muted', !lag ? 'Lag unknown' : lag.records === 0 ? 'Up to date' : `${duration(lag.millis)} behind`),
     status !== 'unreachable' && h('p', { class: 'muted', title: neededBecause }, mayStop ? 'May stop' : 'Must keep running'));
 }
 
@@ -126,7 +128,8 @@ function nodeUsage({ usage }) {
 
 /** @param {NodeRow} node @param {Shard} shard @param {boolean} isDense */
 function replica(node, shard, isDense) {
-  const { state = 'none', lagRecords = null } = shard.replicas.find(one => one.node === node.name) ?? {};
+  const all = [...shard.replicas, ...shard.readers ?? []];
+  const { state = 'none', lagRecords = null } = all.find(one => one.node === node.name) ?? {};
   const lag = lagRecords ? `lag ${number(lagRecords)}` : '';
   return h('span', { class: `replica ${state}`, title: `Shard ${shard.shard}: ${state} ${lag}` },
     !isDense && [h('small', '', `Shard ${shard.shard}`), capital(state), h('small', 'lag', lag)]);

@@ -54,7 +54,7 @@ internal sealed class LiveTopology : ITopologyView
         {
             var entry = topology.Content.Nodes[i];
             nodes.Add(new NodeView(entry.Id, entry.Name, entry.Remote, entry.Resp, entry.Http, entry.Region,
-                topology.Statuses[i]) { Levels = topology.Levels[i] });
+                topology.Statuses[i]) { Levels = topology.Levels[i], Reader = topology.Content.ReaderOf(entry.Id) });
         }
 
         var shards = ImmutableArray.CreateBuilder<ShardView>(routed.Running.Length);
@@ -66,7 +66,7 @@ internal sealed class LiveTopology : ITopologyView
             // Clients ask for the leaders while this node's replicas still open.
             if (leadership.Leader is null && availability.LeaderOf(cell) is { } leader) leadership = new(node.Members[shard].Term, leader);
             shards.Add(new ShardView(shard, leadership.Term, leadership.Leader, cell.CommitLsn,
-                cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node.Members[shard]))
+                cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node, topology, shard))
             {
                 Life = routed[shard].Life,
                 Bytes = cell.Size.Bytes,
@@ -85,13 +85,22 @@ internal sealed class LiveTopology : ITopologyView
         };
     }
 
-    /// <summary>A node without a replica knows only which nodes have one.</summary>
-    private static ImmutableArray<ReplicaStatus> ReportedReplicas(ShardMembers members) =>
-    [
-        .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower,
-        node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),
-        .. members.Learners.Select(node => new ReplicaStatus(node, ShardRole.Learner, ShardState.CatchingUp, 0, 0)),
-    ];
+    /// <summary>A node without a replica knows only which nodes have one, and what the readers say of theirs.</summary>
+    private static ImmutableArray<ReplicaStatus> ReportedReplicas(NodeContext context, TopologySnapshot topology, int shard)
+    {
+        var members = context.Members[shard];
+        return
+        [
+            .. members.Voters.Select(node => new ReplicaStatus(node, node == members.Leader ? ShardRole.Leader : ShardRole.Follower,
+                node == members.Leader ? ShardState.Leading : ShardState.Replicating, 0, 0)),
+            .. members.Learners.Select(node => topology.Content.IsReader(node)
+                ? new ReplicaStatus(node, ShardRole.Reader, IsCurrent(node) ? ShardState.Replicating : ShardState.CatchingUp, 0, 0)
+                : new ReplicaStatus(node, ShardRole.Learner, ShardState.CatchingUp, 0, 0)),
+        ];
+
+        bool IsCurrent(Guid node) => topology.Hears(node) && context.Members.LastReportOf(node)?.Replicas is { } letters
+            && ReplicaWatch.ConditionOf(letters, shard) is ReplicaCondition.Current or ReplicaCondition.Damaged;
+    }
 
     private sealed record Cached(TopologyView View, TopologySnapshot? Of, ShardMap? Routed, long At);
 }

@@ -146,6 +146,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Identity = _settings.Identity,
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
+            BeginsReadOnly = _settings.RespReadOnly,
             Access = new AccessControl(_settings.RespPassword.Hashes),
             Audit = new AuditLog(_logs.CreateLogger("audit")),
             Ports = Ports,
@@ -300,6 +301,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Expect = _settings.BootstrapExpect,
                 Shards = _settings.Shards,
                 Replicas = _settings.Replicas,
+                ReadDatabases = _settings.ReadDatabases,
                 Levels = _levels,
                 // A closed port is dialled five times a second. A dial to a machine that was off must time out first.
                 DialWait = TimeSpan.FromSeconds(_settings.Remoting.Port == 0 ? 0 : SettingsRules.IsLoopback(address.Host!) ? 1 : 5),
@@ -331,6 +333,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.NamesShards && _settings.Shards != topology.FirstShardCount && _settings.Shards != topology.Map.Serving.Length)
             _log.LogWarning("cluster.shards = {Wanted} has no effect: this cluster was formed with {Shards}. "
                 + "`cluster reshard` changes the count", _settings.Shards, topology.FirstShardCount);
+        if (topology.ReaderOf(_storage.State.NodeId)?.Databases is var databases && databases != _settings.ReadDatabases)
+            _log.LogWarning("cluster.role and reader-databases have no effect: this node has joined, and is a {Role}. "
+                + "`cluster role` changes that",
+                databases is { } some ? $"reader of databases {Reader.TextOf(some) ?? "0 to 15"}" : "voter");
         if (_settings.Archive is { } archive)
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);

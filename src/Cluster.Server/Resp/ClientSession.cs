@@ -104,6 +104,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>Set by READONLY: the local replica serves reads, which are committed but may be stale.</summary>
     public bool ReadOnly { get; set; }
 
+    /// <summary>The node's setting has chosen <see cref="ReadOnly"/>, and not the client.</summary>
+    internal bool IsReadOnlyUnasked { get; set; }
+
     /// <summary>A replica that may lag by more than this rejects READONLY reads. Zero means no limit.</summary>
     public TimeSpan MaxStaleness { get; set; }
 

@@ -88,6 +88,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>The staleness limit of new connections. Zero means no limit.</summary>
     public TimeSpan MaxStaleness { get; init; }
 
+    /// <summary>cluster.resp.readonly</summary>
+    internal bool BeginsReadOnly { get; init; }
+
     /// <summary>The key scope of new connections.</summary>
     public KeyScope KeyScope { get; set; }
 
@@ -194,6 +197,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     {
         Access.SignOut(session);
         (session.Policy, session.MaxStaleness, session.Scope) = (DefaultPolicy, MaxStaleness, KeyScope);
+        session.ReadOnly = session.IsReadOnlyUnasked = BeginsReadOnly;
         return session;
     }
 

@@ -11,6 +11,9 @@ namespace Cluster.Node.SqliteCluster;
 /// <summary>What a database needs to know of its node.</summary>
 internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, bool> CanReach)
 {
+    /// <summary>Every commit would wait for a reader that was the writer.</summary>
+    public Func<bool> IsReader { get; init; } = static () => false;
+
     /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -127,7 +130,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             throw new IOException($"it needs feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
         if (_writer is not { } writer)
         {
-            StandBy();
+            if (_node.IsReader() && !Leads) FreeUnservedLease();
+            else StandBy();
             return;
         }
 

@@ -75,7 +75,10 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         double patience = 3 * context.Membership.LinkHeartbeat.TotalMicroseconds;
         var node = new DatabaseNode(
             context.Contact.Self.Id, () => context.Topology?.Content.Level ?? 0,
-            other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience));
+            other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience))
+        {
+            IsReader = () => context.Topology?.Content.IsReader(context.Contact.Self.Id) == true,
+        };
         lock (_gate)
         {
             if (_stop.IsCancellationRequested) return;

@@ -77,6 +77,14 @@ public class JournalCommandTests
     }
 
     [Fact]
+    public void A_read_with_REACHED_is_refused_by_a_replica_that_lacks_the_end_of_its_range()
+    {
+        _keys.Run("journal.append p 0 a 2 1 0 x 2 0 y");
+        Assert.Equal(_keys.Run("journal.read p ea 0 2"), _keys.Run("journal.read p ea 0 2 reached"));
+        Assert.StartsWith("BEHIND", Assert.Throws<CommandLimitException>(() => _keys.Run("journal.read p ea 0 3 REACHED")).Message);
+    }
+
+    [Fact]
     public void A_snapshot_appears_with_its_last_part_and_no_part_is_left_behind()
     {
         _keys.Run("journal.save p a 5 11 0 0 3 abandoned");

@@ -14,6 +14,12 @@ internal sealed class FaultyCluster : NodeGroup
     private readonly Folder _folder = new();
 
     public FaultyCluster(int nodes, params string[] definitions)
+        : this(nodes, readers: 0, definitions)
+    {
+    }
+
+    /// <param name="readers">So many of the nodes are readers, the last ones.</param>
+    public FaultyCluster(int nodes, int readers, params string[] definitions)
     {
         Network = new Network(nodes);
         string seeds = string.Join(
@@ -21,7 +27,10 @@ internal sealed class FaultyCluster : NodeGroup
         Disk = new SmallDisk(FolderOf(nodes - 1), DiskBytes);
         All = [.. Enumerable.Range(0, nodes).Select(place => new Member(
             Network[place], $"node-{place + 1}", place == nodes - 1 ? Path.Combine(Disk.Folder, "data") : FolderOf(place), RemotingPort,
-            [$"akka.cluster.seed-nodes=[{seeds}]", $"cluster.bootstrap-expect={nodes}", $"cluster.region=r{place % 2}", .. definitions],
+            [
+                $"akka.cluster.seed-nodes=[{seeds}]", $"cluster.bootstrap-expect={nodes - readers}", $"cluster.region=r{place % 2}",
+                .. place < nodes - readers ? [] : (string[])["cluster.role=reader"], .. definitions,
+            ],
             RespPort, HttpPort))];
     }
 

@@ -1,10 +1,9 @@
 using System.Diagnostics;
-using Cluster.Scenarios.Harness;
 
-namespace Cluster.Bench.Resync;
+namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Delays one host's packets in both directions until it is disposed. It leads them through VDE's wirefilter, which needs no netem:
+/// Delays the packets between some hosts and the rest until it is disposed. It leads them through VDE's wirefilter, which needs no netem:
 /// host, bridge, tap, hub, wirefilter, tap, switch.
 /// </summary>
 internal sealed class LongLink : IDisposable
@@ -12,13 +11,13 @@ internal sealed class LongLink : IDisposable
     private readonly Folder _folder = new();
     private readonly List<Process> _processes = [];
     private readonly string _hub;
-    private readonly int _place;
+    private readonly int[] _places;
 
-    private LongLink(Network network, int place) => (_hub, _place) = (network.Hub, place);
+    private LongLink(Network network, int[] places) => (_hub, _places) = (network.Hub, places);
 
-    public static async Task<LongLink> OpenAsync(Network network, int place, int roundTripMs)
+    public static async Task<LongLink> OpenAsync(Network network, int[] places, int roundTripMs)
     {
-        var link = new LongLink(network, place);
+        var link = new LongLink(network, places);
         try
         {
             await link.BuildAsync(roundTripMs);
@@ -40,7 +39,7 @@ internal sealed class LongLink : IDisposable
             process.Dispose();
         }
 
-        Shell.Try("ip", "-n", _hub, "link", "set", $"plug{_place}", "master", "switch");
+        foreach (int place in _places) Shell.Try("ip", "-n", _hub, "link", "set", $"plug{place}", "master", "switch");
         foreach (string device in (string[])["near", "far", "detour"]) Shell.Try("ip", "-n", _hub, "link", "del", device);
         _folder.Dispose();
     }
@@ -61,7 +60,7 @@ internal sealed class LongLink : IDisposable
         await Poll.UntilAsync("vde_switch listens", () => File.Exists(Path.Combine(sockets, "ctl")));
         Start("wirefilter", "-v", $"{sockets}:tap://far", "-d", $"{roundTripMs / 2}");
         await Poll.UntilAsync("wirefilter is attached", () => Directory.GetFileSystemEntries(sockets).Length > 1);
-        Ip($"link set plug{_place} master detour");
+        foreach (int place in _places) Ip($"link set plug{place} master detour");
     }
 
     /// <summary>Both programs end with their input, and so with this process. Busy nodes must not slow them down.</summary>

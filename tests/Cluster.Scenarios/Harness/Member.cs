@@ -73,6 +73,10 @@ internal sealed class Member : IDisposable
     /// <summary>True if it was terminated and has not been restarted.</summary>
     public bool IsMissing => Process is { WasEnded: true };
 
+    /// <summary>The first LSN of shard 0's oldest segment, read from its hexadecimal file name.</summary>
+    public long OldestLsn => Directory.EnumerateFiles(Path.Combine(Folder, "shard-0000"), "wal-*")
+        .Min(path => Convert.ToInt64(Path.GetFileName(path).Substring(4, 16), 16));
+
     public Task StartAsync() => Start().ReadyAsync();
 
     public Task KillAsync() => Process!.KillAsync();

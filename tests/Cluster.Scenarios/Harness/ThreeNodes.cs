@@ -13,6 +13,7 @@ internal sealed class ThreeNodes : NodeGroup
     private static readonly string ElectionTimeout = $"cluster.election-timeout={(Scale.Long ? 750 : 1000)}ms";
 
     private readonly Folder _folder = new();
+    private readonly string[] _common;
 
     /// <param name="definitions">Additional settings for all three nodes.</param>
     public ThreeNodes(params string[] definitions)
@@ -26,17 +27,21 @@ internal sealed class ThreeNodes : NodeGroup
         int[] remoting = [Ports.Take(), Ports.Take(), Ports.Take()];
         var addresses = remoting[..seeds].Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\"");
         SeedNodes = $"akka.cluster.seed-nodes=[{string.Join(", ", addresses)}]";
-        string[] common =
+        _common =
         [
             SeedNodes, "cluster.bootstrap-expect=3", ElectionTimeout, $"cluster.write-timeout={WriteTimeout.TotalSeconds}s",
             $"cluster.down-after={Scale.DownAfter.TotalSeconds}s",
             .. definitions,
         ];
-        All = [.. remoting.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(_folder.Path, $"node-{i + 1}"), port, common))];
+        All = [.. remoting.Select((port, i) => new Member($"node-{i + 1}", Path.Combine(_folder.Path, $"node-{i + 1}"), port, _common))];
     }
 
     /// <summary>As a -D definition.</summary>
     public string SeedNodes { get; }
+
+    /// <summary>A reader with the settings of the three. It is not one of <see cref="NodeGroup.All"/>.</summary>
+    public Member Reader(string name, params string[] definitions) =>
+        new(name, Path.Combine(_folder.Path, name), 0, [.. _common, "cluster.role=reader", .. definitions]);
 
     public WriteLoad Load(string prefix) => new(All.Select(node => node.RespPort), prefix);
 

@@ -39,6 +39,7 @@ internal static class BugHunt
         options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
         options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false, ResumesCopies = false };
         options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
+        options = options with { HasReaders = options.CoreBug == PlantedBug.ReaderCountsForQuorum };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {

@@ -258,6 +258,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         // R6: a leader commits older records only through a record of its own term.
         if (Core.IsLeading && Log[through].Term != Core.Term)
             Fail($"the leader of term {Core.Term} commits {through}, which is of term {Log[through].Term}");
+        world.Coverage.RecordsAppliedByReaders += Core.Configuration.IsReader(node.Id) ? through - _commit : 0;
         for (; _commit < through; _commit = _commit.Next)
             shard.Checker.Commits(_replica!, Log[_commit.Next]);
     }

@@ -12,7 +12,8 @@ namespace Cluster.Simulation.Checks;
 /// <list type="bullet">
 /// <item>a term has one leader, and that leader has every committed record;</item>
 /// <item>all replicas commit the same records, and each is durable on a majority;</item>
-/// <item>an acknowledged write meets its policy;</item>
+/// <item>an acknowledged write meets its policy, without the readers;</item>
+/// <item>a reader gets a vote only by a change of its role, a roll call or an unsafe recovery;</item>
 /// <item>a deposed leader serves no read;</item>
 /// <item>timestamps go back only at a clock record.</item>
 /// </list>
@@ -89,6 +90,9 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         if (record.Timestamp < record.Previous.Timestamp && record.Kind != RecordKind.Clock)
             world.Fail($"{replica}: the timestamp goes back at record {record.Lsn}");
 
+        if (record.Kind == RecordKind.Configuration)
+            CheckReaders(replica, record.Previous.Configuration, record.Configuration);
+
         record.CommittedAt = world.Loop.Now;
         Committed.MoveTo(record);
         _committedIn.Add(replica.Core.Term);
@@ -150,6 +154,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         uint regions = 0;
         foreach (var node in world.Nodes)
         {
+            if (configuration.IsReader(node.Id) && record.Configuration.IsReader(node.Id) && world.Coverage.RolesChanged == 0)
+                continue;
             if (mayBeTruncated ? (record.EverDurableOn & (1 << node.Index)) == 0 : !shard.Replicas[node.Index].Holds(record))
                 continue;
             regions |= 1U << SimulatedWorld.RegionOf(node.Index);
@@ -175,4 +181,14 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
 
     /// <summary>Whether a majority of that many voters can exist without any of the copies that the policy waits for.</summary>
     public static bool MayLose(WritePolicy policy, int voters) => !policy.WaitsForCommit && voters - (policy.Count + 1) > voters / 2;
+
+    /// <summary>R20.</summary>
+    private void CheckReaders(SimulatedReplica replica, Configuration before, Configuration after)
+    {
+        world.Coverage.VotersMadeReaders += before.Voters.Count(voter => after.IsReader(voter.Node));
+        if (world.Coverage.RolesChanged > 0 || shard.Records.FewestVoters == 1)
+            return;
+        if (world.FirstReaders.Any(reader => after.IsVoter(reader) || after.IsPromoting(reader)))
+            world.Fail($"{replica}: commits a configuration in which a reader is to vote");
+    }
 }

@@ -58,20 +58,31 @@ internal sealed partial class FaultPlan
     {
         if (world.Placement is { } placement && random.Chance(0.5))
         {
-            placement.Drain(random.Pick(Nodes));
+            if (!world.FirstReaders.IsEmpty && random.Chance(0.7))
+                PlanRoleChanges(placement);
+            else
+                placement.Drain(random.Pick(Nodes));
             return;
         }
 
         int shards = world.Moves is null ? world.DataShards : world.Shards.Length;
         if (world.Shards[random.Below(shards)].Leader is not { Core.Configuration: var members } leader)
             return;
-        var strangers = Array.FindAll(Nodes, node => node.IsCurrent && !members.TryFind(node.Id, out _));
+        var strangers =
+            Array.FindAll(Nodes, node => node.IsCurrent && !members.TryFind(node.Id, out _) && !world.FirstReaders.Contains(node.Id));
         if (strangers.Length > 0 && (members.Voters.Length + members.Promoting < world.Replicas || random.Chance(0.6)))
             Order(leader, CommandKind.AddVoter, random.Pick(strangers).Id);
         else
             RemoveVoter(leader);
         if (random.Chance(0.3))
             Later(random.Around(random.Chance(0.5) ? 500 : 500_000), ChangeMembers);
+    }
+
+    /// <summary>A reader becomes a voter first, so that another node can give up its vote.</summary>
+    private void PlanRoleChanges(MetaPlacement placement)
+    {
+        placement.ChangeRole(world.NodeOf(random.Pick(world.FirstReaders.AsSpan())));
+        Later(random.Between(400_000, 3_000_000), () => placement.ChangeRole(Victim()));
     }
 
     /// <summary>Not while files are damaged: that voter may have the last good copy. Sometimes a folder is lost meanwhile.</summary>
@@ -106,7 +117,7 @@ internal sealed partial class FaultPlan
     }
 
     /// <summary>
-    /// Deletes a voter's folder while its node is down. Another copy of every committed record must be left. So no other replica is in
+    /// Deletes a replica's folder while its node is down. Another copy of every committed record must be left. So no other replica is in
     /// doubt or damaged, and no log makes one replica the only voter.
     /// </summary>
     private void LoseFolder()
@@ -116,7 +127,8 @@ internal sealed partial class FaultPlan
         if (!AreVotersIntact(shard, members) || IsDamaged(shard) || members.Voters.Length < 2
             || shard.Replicas.Any(replica => replica.Log.Last.Configuration.Voters.Length < 2) || CountInDoubt(shard) > 0)
             return;
-        var node = world.NodeOf(random.Pick(members.Voters.AsSpan()).Node);
+        var readers = members.Learners.Where(learner => members.IsReader(learner.Node) && IsIntact(shard, learner));
+        var node = world.NodeOf(random.Pick(members.Voters.AddRange(readers).AsSpan()).Node);
         world.Coverage.FoldersLost++;
         world.Trace(node, $"loses its folder of shard {shard.Id}");
         Crash(node);
@@ -136,7 +148,7 @@ internal sealed partial class FaultPlan
     private bool MayBeDamaged(ShardGroup shard)
     {
         var members = shard.CommittedConfiguration;
-        return !(members.Voters.Length < 3 || !members.Learners.IsEmpty || shard.Leader is null || !AreVotersIntact(shard, members)
+        return !(members.Voters.Length < 3 || members.Promoting > 0 || shard.Leader is null || !AreVotersIntact(shard, members)
             || _unansweredRemovals > 0 || world.Loop.Now < _removalPendingUntil || world.Placement?.MayLeaveTwoVoters(shard) == true
             || shard.Replicas.Any(replica => replica.IsTruncating)
             || shard.Replicas.Any(replica => !shard.Checker.Committed.Contains(replica.Log[replica.Log.Last.Configuration.Lsn])));

@@ -21,7 +21,8 @@ internal sealed partial class FaultPlan
         // A sole voter still has its quorum, and the product rejects a recovery that is not needed.
         if (world.Shards.Any(static shard => shard.Records.FewestVoters == 1))
             return;
-        if (Array.Find(Nodes, VotesInEveryShard) is not { } survivor)
+        var reader = world.Options.Seed % 2 == 0 ? Array.Find(Nodes, ReadsEveryShard) : null;
+        if ((reader ?? Array.Find(Nodes, VotesInEveryShard)) is not { } survivor)
         {
             Later(500_000, Recover);
             return;
@@ -41,6 +42,9 @@ internal sealed partial class FaultPlan
 
     private bool VotesInEveryShard(SimulatedNode node) =>
         world.Shards.All(shard => shard.CommittedConfiguration.Voters.Any(voter => voter.Node == node.Id && IsIntact(shard, voter)));
+
+    private bool ReadsEveryShard(SimulatedNode node) => world.Shards.All(shard => shard.CommittedConfiguration is var members
+        && members.IsReader(node.Id) && members.TryFind(node.Id, out var member) && IsIntact(shard, member));
 
     private void StartLineage(SimulatedNode survivor, SimulatedNode[] members)
     {

@@ -182,7 +182,10 @@ internal sealed class NodeProcess
         foreach (var replica in Replicas)
         {
             var placed = Node.Topology?.PlacementOf(replica.Shard.Id) ?? [];
-            replica.Post(new ShardPlacement(placed, _world.Regions) { Roster = roster, Marks = Node.Topology?.Life?.Marks ?? [] });
+            replica.Post(new ShardPlacement(placed, _world.Regions)
+            {
+                Readers = Node.ReadersOf(replica.Shard), Roster = roster, Marks = Node.Topology?.Life?.Marks ?? [],
+            });
         }
     }
 

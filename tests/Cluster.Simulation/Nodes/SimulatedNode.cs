@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Simulation.Bugs;
@@ -63,6 +64,10 @@ internal sealed class SimulatedNode
     /// <summary>Null if the node is down, belongs to another lineage, or does not know the shard yet.</summary>
     public SimulatedReplica? Find(ShardGroup shard) =>
         Shards[shard.Index] == shard && shard.Index < Replicas.Length ? Replicas[shard.Index] : null;
+
+    /// <summary>As far as this node knows.</summary>
+    public ImmutableArray<Guid> ReadersOf(ShardGroup shard) =>
+        Topology?.ReadersOf(shard.Id) ?? (Lineage == SimulatedWorld.FirstLineage ? _world.FirstReaders : []);
 
     public bool HasFolder(ShardGroup shard) => Disk.Files.FolderExists(SimulatedDisk.FolderOf(shard));
 

@@ -57,6 +57,7 @@ internal sealed class Coverage
     public long Elections, QuorumsLost, OwnDiskBehind, Deposed, Resignations, Truncations, Transfers, TransfersFailed, TransfersIsolated;
     public long ConfigurationChanges, ConfigurationsCommitted, ReplicasDeleted, StrangersRejected, Parkings, ParkedShardsDoubted;
     public long NarrowLinks, ShardsContinued;
+    public long RecordsAppliedByReaders, RolesChanged, VotersMadeReaders;
     public long TopologiesCommitted, PlacementMoves, NodesDrained, StaleEpochsRejected;
     public long FalseMemberEvents, LateMemberEvents, MembersMarked, LeavingLeadersMoved, WritesForAbsentRejected;
 

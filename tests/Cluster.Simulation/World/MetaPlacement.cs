@@ -21,6 +21,7 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
 
     private readonly long[] _drainedUntil = new long[world.Nodes.Length];
     private TopologyContent? _committed;
+    private Guid? _changingRole;
 
     public static MetaPlacement First(SimulatedWorld world)
     {
@@ -29,7 +30,10 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         var voters = Array.ConvertAll(world.Shards, static shard => NodesOf(shard.FirstConfiguration.Voters));
         var first = new TopologyContent(
             SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]],
-            Level: FeatureLevels.PeerRequests, RequiredLevel: FeatureLevels.PeerRequests);
+            Level: FeatureLevels.PeerRequests, RequiredLevel: FeatureLevels.PeerRequests)
+        {
+            Readers = [.. world.FirstReaders.Select(static node => new Reader(node, Reader.AllDatabases))],
+        };
         var placement = new MetaPlacement(world, world.Shards, first, []);
         foreach (var node in world.Nodes)
             (node.Placement, node.Topology) = (placement, first);
@@ -50,6 +54,9 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         world.Trace(node, $"is drained");
         _drainedUntil[node.Index] = world.Loop.Now + world.Random.Between(1_000_000, 8_000_000);
     }
+
+    /// <summary>An operator makes a reader a voter, or a voter a reader.</summary>
+    public void ChangeRole(SimulatedNode node) => _changingRole = node.Id;
 
     public void Tick(SimulatedReplica meta)
     {
@@ -86,19 +93,37 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
 
     private TopologyContent? Plan(SimulatedReplica meta, TopologyContent current)
     {
+        if (TakeRoleChange(current) is { } changed)
+            return changed;
         var planned = shards.OrderBy(static shard => shard.Id).Select(shard =>
         {
             var leader = shard.Leader;
             var members = leader?.Core!.Configuration ?? shard.CommittedConfiguration;
-            return new PlannedShard(
-                shard.Id, current.PlacementOf(shard.Id), NodesOf(members.Voters), NodesOf(members.Learners), leader?.Node.Id);
-        });
-        var nodes = current.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(world.NodeOf(node.Id))));
+            var learners = current.Unsettled(shard.Id, NodesOf(members.Learners));
+            return new PlannedShard(shard.Id, current.PlacementOf(shard.Id), NodesOf(members.Voters), learners, leader?.Node.Id);
+        }).ToList();
+        var nodes = current.Nodes.Where(node => !current.IsReader(node.Id))
+            .Select(node => new PlannedNode(node.Id, node.Region, StandingOf(world.NodeOf(node.Id))));
         var moves = PlacementPlanner.Plan(new PlannerInput([.. nodes], [.. planned], world.Replicas, MovesPerNode));
+        if (moves.IsEmpty && planned.TrueForAll(static shard => shard.IsSettled) && current.WithoutPromoted() is { } settled)
+            return settled;
         world.Coverage.PlacementMoves += moves.Length;
         var marked = meta.Process.Gossip.Mark(current);
         world.Coverage.MembersMarked += marked.Epoch - current.Epoch;
         return moves.IsEmpty && ReferenceEquals(marked, current) ? null : moves.Aggregate(marked with { Epoch = current.Epoch + 1 }, Apply);
+    }
+
+    private TopologyContent? TakeRoleChange(TopologyContent current)
+    {
+        (Guid? wished, _changingRole) = (_changingRole, null);
+        if (wished is not { } node || current.Find(node) is null)
+            return null;
+        bool isReader = current.IsReader(node);
+        if (!isReader && current.Nodes.Count(other => !current.IsReader(other.Id)) <= world.Replicas)
+            return null;
+        world.Trace(world.NodeOf(node), $"is to be a {(isReader ? "voter" : "reader")}");
+        world.Coverage.RolesChanged++;
+        return current.WithRole(node, isReader ? 0 : Reader.AllDatabases);
     }
 
     private static TopologyContent Apply(TopologyContent content, PlacementMove move) => move.Shard == ShardId.Meta

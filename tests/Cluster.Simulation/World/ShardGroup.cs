@@ -61,9 +61,10 @@ internal sealed class ShardGroup
             _world.NodeOf(member.Node).Find(this)?.Core is { } core
             && (core.Leader, core.Term, core.Commit, core.Flushed) == (leader.Leader, leader.Term, leader.Last, leader.Last));
 
-    /// <summary>Progress: every member also tells its node that it serves and takes writes.</summary>
-    public bool AllServe => HasConverged && Leader!.Core!.Configuration is var members && members.Voters.Concat(members.Learners).All(
-        member => _world.NodeOf(member.Node).Process!.CellOf(this)
+    /// <summary>Progress: every reader is a member, and every member also tells its node that it serves and takes writes.</summary>
+    public bool AllServe => HasConverged && Leader!.Core!.Configuration is var members
+        && Leader.Node.ReadersOf(this).All(reader => members.TryFind(reader, out _))
+        && members.Voters.Concat(members.Learners).All(member => _world.NodeOf(member.Node).Process!.CellOf(this)
             is { State: ShardState.Leading or ShardState.Replicating, IsStale: false, IsDiverged: false, IsDiskFull: false });
 
     public static string Text(Configuration configuration) =>

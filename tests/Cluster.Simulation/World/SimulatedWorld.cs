@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -43,7 +44,9 @@ internal sealed class SimulatedWorld : IDisposable
         Moves = moves ? new SimulatedMoves(this, Random.Fork()) : null;
         Bugs = options.SeamBug == SeamBug.None && options.CoreBug == PlantedBug.None ? null : new BugInjector(options);
         Shards = new ShardGroup[DataShards + (places ? 1 : 0)];
-        Nodes = new SimulatedNode[Replicas + (options.Spares ?? Random.Below(3))];
+        int readers = !(options.HasReaders ?? (isWild && options.Seed % 13 < 4)) ? 0 : options.Seed % 17 < 5 ? 2 : 1;
+        Nodes = new SimulatedNode[Replicas + Math.Max(readers, options.Spares ?? Random.Below(3))];
+        FirstReaders = [.. Enumerable.Range(Nodes.Length - readers, readers).Select(NodeId)];
         for (int i = 0; i < Nodes.Length; i++)
             Nodes[i] = new SimulatedNode(this, i);
         for (int i = 0; i < Shards.Length; i++)
@@ -72,6 +75,9 @@ internal sealed class SimulatedWorld : IDisposable
     public int DataShards { get; }
 
     public SimulatedNode[] Nodes { get; }
+
+    /// <summary>The last nodes. Only a run with a meta shard changes roles.</summary>
+    public ImmutableArray<Guid> FirstReaders { get; }
 
     public ShardGroup[] Shards { get; private set; }
 
@@ -210,7 +216,7 @@ internal sealed class SimulatedWorld : IDisposable
 
     private ShardGroup NewShard(int index)
     {
-        var voters = Enumerable.Range(index, Replicas).Select(node => new Member(NodeId(node % Nodes.Length), 1));
+        var voters = Enumerable.Range(index, Replicas).Select(node => new Member(NodeId(node % (Nodes.Length - FirstReaders.Length)), 1));
         var first = new Configuration(Lsn.None, [.. voters], []);
         return new ShardGroup(this, index, first, new RecordTree(first));
     }

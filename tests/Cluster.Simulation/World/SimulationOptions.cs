@@ -48,6 +48,9 @@ internal sealed record SimulationOptions
     /// <summary>Nodes beyond the replication factor.</summary>
     public int? Spares { get; init; }
 
+    /// <summary>One or two of the spare nodes begin as readers. Null: in four of thirteen seeds with all faults.</summary>
+    public bool? HasReaders { get; init; }
+
     /// <summary>Virtual time with faults.</summary>
     public long FaultMicros { get; init; } = 20_000_000;
 

@@ -61,6 +61,9 @@ public sealed class BootstrapCore
 
     public BootstrapState State => _state;
 
+    /// <inheritdoc cref="Announce.ReadDatabases"/>
+    internal int? ReadDatabases { get; init; }
+
     public TopologyContent? Committed => _state.Committed;
 
     /// <summary>Messages to send now, by full Akka address of the node. The caller takes and clears them.</summary>
@@ -97,7 +100,10 @@ public sealed class BootstrapCore
 
         // The peer has a cluster and this node has none. The reply to the announcement carries the topology.
         if (MayJoin(info.ClusterId))
-            Outbox.Add((info.Node.Remote, new Announce(_self, info.ClusterId, Forwarded: false, _levels)));
+            Outbox.Add((info.Node.Remote, new Announce(_self, info.ClusterId, Forwarded: false, _levels)
+            {
+                ReadDatabases = ReadDatabases,
+            }));
         else
             Abandon(_state.Stored!);
     }

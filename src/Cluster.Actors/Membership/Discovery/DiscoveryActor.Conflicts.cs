@@ -29,6 +29,11 @@ public sealed partial class DiscoveryActor
     private bool MayBeCopy(NodeEntry announced) => Topology!.Find(announced.Id) is { } listed
         && announced.Remote != (listed.Id == _settings.Self.Id ? _settings.Self.Remote : _node.Addresses.RemoteOf(listed));
 
+    private string? LevelConflict(int required) => _settings.Levels.RefusalOfOlder("this node", required)
+        ?? (Topology is null && _settings.ReadDatabases is not null && required < FeatureLevels.ClusterState
+            ? AdminRules.ReadersNeedLevel
+            : null);
+
     private void OnSameIdentity(ContactInfo info)
     {
         if (info.ProcessId == _settings.ProcessId || !HasPrecedence(info)) return;

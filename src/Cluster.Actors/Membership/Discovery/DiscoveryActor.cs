@@ -61,7 +61,8 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         _settings = settings;
         _clock = new MonotonicClock(node.Time);
         _bootstrap = new BootstrapCore(
-            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels);
+            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
+        { ReadDatabases = settings.ReadDatabases };
         _join = new JoinCore(settings.Self);
         _startedAt = Now;
     }
@@ -158,9 +159,9 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         }
 
         // Checked even before this node belongs to that cluster, because it is about to join.
-        if (info.Lineage is not null && _settings.Levels.RefusalOfOlder("this node", info.RequiredLevel) is { } tooOld)
+        if (info.Lineage is not null && LevelConflict(info.RequiredLevel) is { } otherLevel)
         {
-            Refuse(tooOld);
+            Refuse(otherLevel);
             return;
         }
 

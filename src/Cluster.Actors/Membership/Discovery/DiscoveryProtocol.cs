@@ -89,7 +89,12 @@ public sealed record TopologyCommitted(TopologyContent Content) : IControlMessag
 /// <param name="Node">The requested entry.</param>
 /// <param name="Forwarded">Set by a node that forwards the request.</param>
 /// <param name="Levels">The feature levels that the node supports; null for a build that predates levels.</param>
-public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage;
+public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage
+{
+    /// <summary>A new node asks to be a <see cref="Reader"/> of these. An older build would ignore that, so it needs level 8.</summary>
+    [AddedField]
+    internal int? ReadDatabases { get; init; }
+}
 
 /// <summary>Asks for the topology; answered with <see cref="TopologyCommitted"/> if there is one.</summary>
 public sealed record TopologyRequest : IControlMessage;

@@ -27,6 +27,9 @@ public sealed record DiscoverySettings
 
     public required int Replicas { get; init; }
 
+    /// <inheritdoc cref="Announce.ReadDatabases"/>
+    internal int? ReadDatabases { get; init; }
+
     /// <summary>The feature levels that this process supports.</summary>
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 

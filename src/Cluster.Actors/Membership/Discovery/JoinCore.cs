@@ -27,7 +27,7 @@ public readonly record struct JoinDecision(JoinStep Step, string Address, Immuta
 /// Decides how the nodes converge on one Akka cluster without a fixed first seed. Pure. Akka membership is advisory: no shard depends on
 /// it, so a mistake here affects status, not data.
 /// Invariants:
-/// J1 A node forms an Akka cluster only with grants from a majority of the nodes it knows, including itself.
+/// J1 A node forms an Akka cluster only with grants from a majority of the nodes it knows, including itself. Readers do not count.
 /// J2 A node grants one candidate per <see cref="GrantMicros"/>, and none while it is in, or knows of, a formed cluster.
 /// J3 A node asks for grants only if it hears every node, or has heard a majority for <see cref="ListenMicros"/>.
 /// Nothing is durable. A forgotten grant can at worst create a second cluster, which <see cref="JoinStep.Rebuild"/> resolves.
@@ -98,11 +98,13 @@ public sealed class JoinCore(NodeEntry self)
             return new JoinDecision(JoinStep.Join, formed, []);
         }
 
+        if (topology.IsReader(self.Id)) return new JoinDecision(JoinStep.Wait, "", []);
         var reachable = ImmutableArray.CreateBuilder<string>();
         var lowest = self.Remote;
-        int known = topology.Nodes.Length;
+        var voters = topology.Nodes.RemoveAll(node => topology.IsReader(node.Id));
+        int known = voters.Length;
         int grants = 0;
-        foreach (var node in topology.Nodes)
+        foreach (var node in voters)
         {
             if (node.Id == self.Id)
             {

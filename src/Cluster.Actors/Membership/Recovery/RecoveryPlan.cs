@@ -92,6 +92,8 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             Nodes = topology.Nodes.RemoveAll(node => !survivors.Contains(node.Id)),
             MetaVoters = metaVoters,
             Placements = remaining,
+            // Without a voter among them, the surviving readers become the voters.
+            Readers = survivors.All(topology.IsReader) ? null : topology.Readers?.RemoveAll(reader => !survivors.Contains(reader.Node)),
             RecoveryGeneration = lineage.Generation,
             Recovery = lineage.Recovery,
             // The survivors become the shards' initial voters, unless a log has a configuration record.

@@ -49,6 +49,12 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
     /// <summary>The shard is not balanced to its preferred leader, which would pass it on again or disturb a move.</summary>
     public bool SkipsPreferred { get; init; }
 
+    /// <summary>The nodes that should follow the shard without a vote.</summary>
+    public ImmutableArray<Guid> Readers { get; init; } = [];
+
+    /// <summary>It keeps its readers, but a new one would copy it in vain.</summary>
+    public bool IsRetired { get; init; }
+
     /// <summary>Null until the topology is known.</summary>
     public Roster? Roster { get; init; }
 
@@ -63,6 +69,8 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
         var nodes = topology.Content.PlacementOf(shard);
         return new ShardPlacement(nodes, topology.Regions)
         {
+            Readers = topology.Content.ReadersOf(shard),
+            IsRetired = topology.Content.Map.Is(shard, ShardLife.Retired),
             Penalties = topology.Penalties,
             Marks = topology.Content.Life?.Marks ?? [],
             Roster = Roster.Of(topology),

@@ -95,6 +95,15 @@ public sealed class Configuration
         return new Configuration(Lsn.None, Voters, Learners.RemoveAt(index).Insert(0, Learners[index]), Promoting + 1, LastIncarnation);
     }
 
+    /// <summary>Makes the node a learner that is not to be promoted. A member keeps its incarnation, and so its data.</summary>
+    internal Configuration WithReader(Guid node)
+    {
+        if (!TryFind(node, out Member member))
+            return WithLearner(node, promote: false);
+        Configuration others = Without(node);
+        return new Configuration(Lsn.None, others.Voters, others.Learners.Add(member), others.Promoting, LastIncarnation);
+    }
+
     /// <summary>Promotes a learner.</summary>
     public Configuration WithVoter(Guid node)
     {
@@ -119,6 +128,9 @@ public sealed class Configuration
     }
 
     public bool IsPromoting(Guid node) => IndexOf(Learners, node) is >= 0 and var index && index < Promoting;
+
+    /// <summary>A reader's replica is a learner that is not to be promoted (R20).</summary>
+    internal bool IsReader(Guid node) => IndexOf(Learners, node) >= Promoting;
 
     private static int IndexOf(ImmutableArray<Member> members, Guid node)
     {

@@ -12,6 +12,11 @@ internal sealed class MemberProgress(Member member, bool voter, PullWindow windo
 
     public bool IsVoter { get; set; } = voter;
 
+    public bool IsReader { get; set; }
+
+    /// <summary>New records for a reader gather until then, µs. No commit waits for it, and fewer replies cost the leader less.</summary>
+    public long GathersUntil { get; set; } = NeverSent;
+
     /// <summary>No reply waits for it. It still counts in every quorum and policy.</summary>
     public bool IsAbsent { get; set; }
 

@@ -63,4 +63,7 @@ internal enum PlantedBug : byte
 
     /// <summary>An idle leader calls its log complete up to now, although it may have been deposed.</summary>
     RestWithoutMajority = 51,
+
+    /// <summary>A reader's acknowledgements count towards the majority.</summary>
+    ReaderCountsForQuorum = 52,
 }

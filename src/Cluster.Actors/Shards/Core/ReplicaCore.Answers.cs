@@ -5,6 +5,9 @@ namespace Cluster.Actors.Shards.Core;
 // Answering pulls (R4).
 public sealed partial class ReplicaCore
 {
+    /// <summary>A reader that has had the whole log gets the next records no sooner.</summary>
+    private const long ReaderGatherMicros = 10_000;
+
     public void Receive(Guid from, in Pull pull, long now)
     {
         if (_stopped || from == _self)
@@ -74,6 +77,8 @@ public sealed partial class ReplicaCore
             return;
         if (member.PullAfter < _last)
         {
+            if (member.IsReader && now < member.GathersUntil)
+                return;
             ref Effect effect = ref _effects.Add(EffectKind.AnswerWithRecords);
             effect.To = member.Member.Node;
             effect.MaxBytes = member.Window.Fit(member.PullMaxBytes);
@@ -101,6 +106,8 @@ public sealed partial class ReplicaCore
             if (member.Member.Node != to || !member.Window.TryAdd(answer, bytes, now))
                 continue;
             (member.PullAfter, member.PullPartOffset, member.PullPartTerm) = (answer.Last, answer.NextPartOffset, answer.PartTerm);
+            if (answer.Last >= answer.Head)
+                member.GathersUntil = now + ReaderGatherMicros;
             TryAnswer(member, now);
         }
     }

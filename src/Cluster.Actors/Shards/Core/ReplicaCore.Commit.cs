@@ -94,7 +94,7 @@ public sealed partial class ReplicaCore
             values[count++] = own;
         foreach (MemberProgress member in _members)
         {
-            if (!member.IsVoter)
+            if (!member.IsVoter && !(member.IsReader && _settings.Planted == PlantedBug.ReaderCountsForQuorum))
                 continue;
             Insert(values, count++, value(member));
         }

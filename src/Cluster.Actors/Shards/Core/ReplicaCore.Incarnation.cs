@@ -17,6 +17,10 @@ public sealed partial class ReplicaCore
     public ImmutableArray<Member> Electorate =>
         Configuration.IsVoter(_self, _incarnation) || IsNeededDespiteRemoval ? Configuration.Voters : [];
 
+    /// <summary>It has committed the record that made it a reader, so it has all that the shard had by then.</summary>
+    internal bool IsEstablishedReader => CommittedConfiguration.IsReader(_self) && CommittedConfiguration.TryFind(_self, out Member own)
+        && own.Incarnation == Math.Abs(_incarnation);
+
     /// <summary>It has heard no leader for an election timeout, and its log and state are durable.</summary>
     public bool IsAdrift(long now) =>
         _role != ReplicaRole.Leader && !_parked && !_stopped && !InFlux && _knowsTime && PromisesDurable && _flushed == _last

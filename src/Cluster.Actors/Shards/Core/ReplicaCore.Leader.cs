@@ -134,6 +134,7 @@ public sealed partial class ReplicaCore
             MemberProgress progress =
                 MemberOf(member.Node, member.Incarnation) ?? new MemberProgress(member, isVoter, new PullWindow(_settings));
             progress.IsVoter = isVoter;
+            progress.IsReader = Configuration.IsReader(member.Node);
             progress.Region = RegionOf(member.Node);
             members.Add(progress);
         }
@@ -219,7 +220,12 @@ public sealed partial class ReplicaCore
                 Math.Max(_flushBehindSince + _settings.FlushLagMicrosMax + 1, _transfer is null ? long.MinValue : NextTransferTickAt()));
         next = Math.Min(next, NextTransferTickAt());
         foreach (MemberProgress member in _members)
+        {
             next = Math.Min(next, member.HasPull ? AnswerDueAt(member) : member.SentAt + _settings.HeartbeatMicros);
+            if (member.IsReader && member.PullAfter < _last && (member.HasPull || member.Window.HasRoom))
+                next = Math.Min(next, member.GathersUntil);
+        }
+
         // What is overdue is due at once; callers subtract their `now`.
         return Math.Max(next, _electedAt);
     }

@@ -64,6 +64,12 @@ public sealed partial class ReplicaCore
         return Change(isMember ? current.WithPromise(node) : current.WithLearner(node, vote), now);
     }
 
+    /// <summary>Adds a reader's replica, or makes a member one. For a voter that changes the majority as its removal does.</summary>
+    internal MembershipVerdict MakeReader(Guid node, long now) =>
+        Configuration.IsReader(node) ? MembershipVerdict.AlreadySo
+        : Configuration.IsVoter(node) && Configuration.Voters.Length == 1 ? MembershipVerdict.LastVoter
+        : Change(Configuration.WithReader(node), now);
+
     /// <summary>
     /// Removes a voter or learner. A leader that removes itself leads until the commit, without counting its own copy. Then it transfers
     /// leadership.

@@ -293,12 +293,22 @@ public sealed partial class ReplicaCore
         if (now >= _electionAt)
         {
             if (_role == ReplicaRole.Learner)
-                _electionAt = now + ElectionDelay();
+                AwaitLeader(now);
             else
                 Campaign(now);
         }
 
         TryPull(now);
+    }
+
+    /// <summary>A reader forgets a silent leader, so that its clients and feeds know of none until the next notice.</summary>
+    private void AwaitLeader(long now)
+    {
+        _electionAt = now + ElectionDelay();
+        if (!Configuration.IsReader(_self))
+            return;
+        ForgetLeaderContact();
+        Become(ReplicaRole.Learner, leader: null);
     }
 
     private long NextReplicaTickAt()

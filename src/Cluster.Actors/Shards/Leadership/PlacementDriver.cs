@@ -27,13 +27,14 @@ internal sealed class PlacementDriver(
 
     private readonly ReplicaCore _core = context.Core;
     private readonly Leadership _leadership = context.Leadership;
-    private ImmutableArray<Guid> _nodes = [];
+    private ImmutableArray<Guid> _nodes = [], _readers = [];
     private long _preferredChangedAt = long.MinValue;
     private long? _leavingSince;
     private long _restsUntil = long.MinValue / 2, _restMicros;
     private bool _holdsThrottle;
     private bool _skipsPreferred;
     private bool _isStoredAlone;
+    private bool _isRetired;
 
     /// <summary>When <see cref="LeaveSurplus"/> last began a transfer under the current placement.</summary>
     private Term? _leftInTerm;
@@ -48,7 +49,8 @@ internal sealed class PlacementDriver(
         if (!ReferenceEquals(transfer.Penalties, placement.Penalties) || !leaving.SequenceEqual(transfer.Leaving))
             (transfer.Penalties, transfer.Leaving, DueAt, _restsUntil) = (placement.Penalties, leaving, now, long.MinValue / 2);
         if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
-        _isStoredAlone = placement.IsStoredAlone;
+        (_isStoredAlone, _isRetired) = (placement.IsStoredAlone, placement.IsRetired);
+        if (!_readers.AsSpan().SequenceEqual(placement.Readers.AsSpan())) (_readers, DueAt) = (placement.Readers, now);
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && !nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
@@ -89,7 +91,7 @@ internal sealed class PlacementDriver(
         DueAt = long.MaxValue;
         if (!_leadership.IsActive) return;
         if (_leavingSince is not null) PassOn(now);
-        else if (!TryLeaveUnfit(now) && !_nodes.IsEmpty) Take(PlacementStep.Next(_nodes, _core.Configuration, context.Self), now);
+        else if (!TryLeaveUnfit(now)) Take(NextStep(), now);
     }
 
     public void TransferFailed(long now)
@@ -104,6 +106,13 @@ internal sealed class PlacementDriver(
         _holdsThrottle = false;
     }
 
+    private PlacementStep NextStep()
+    {
+        var members = _core.Configuration;
+        var readers = _isRetired ? _readers.RemoveAll(node => !members.TryFind(node, out _)) : _readers;
+        return PlacementStep.Next(_nodes, readers, members, context.Self);
+    }
+
     private void Take(PlacementStep step, long now)
     {
         switch (step.Kind)
@@ -111,6 +120,10 @@ internal sealed class PlacementDriver(
             case PlacementStepKind.Add:
                 if (!_isStoredAlone && _core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
                     context.Journal.Info("adding a replica on {Node} to follow the placement", step.Node);
+                break;
+            case PlacementStepKind.MakeReader:
+                if (!_isStoredAlone && _core.MakeReader(step.Node, now) == MembershipVerdict.Started)
+                    context.Journal.Info("{Node} follows as a reader", step.Node);
                 break;
             case PlacementStepKind.Remove:
                 if (_core.Remove(step.Node, now) == MembershipVerdict.Started)
@@ -120,7 +133,7 @@ internal sealed class PlacementDriver(
                 LeaveSurplus(now);
                 break;
             default:
-                Balance(_nodes[0], now);
+                if (!_nodes.IsEmpty) Balance(_nodes[0], now);
                 return;
         }
 

@@ -27,9 +27,13 @@ internal sealed class Freshness(ShardStore store, ReplicaCore core, ShardCell ce
 
     /// <summary>
     /// False for a replica that started empty or as a learner, until it has been fresh once or has led.
-    /// A partial copy is not an old state of the shard, so READONLY reads go to the leader meanwhile.
+    /// A partial copy is not an old state of the shard, so READONLY reads go to the leader meanwhile. So they do while a reader resyncs.
     /// </summary>
-    public bool IsComplete { get; private set; } = !store.LastLsn.IsNone && core.Configuration.IsVoter(self, Math.Abs(core.Incarnation));
+    public bool IsComplete
+    {
+        get => field && !(cell.IsStale && core.Leader is not null && core.Configuration.IsReader(self));
+        private set;
+    } = !store.LastLsn.IsNone && (core.Configuration.IsVoter(self, Math.Abs(core.Incarnation)) || core.IsEstablishedReader);
 
     /// <summary>The leader that the age refers to.</summary>
     public Guid? Leader => core.Leader ?? _lastLeader;

@@ -426,7 +426,8 @@ internal sealed class ShardReplica
         if (_leadership.IsLeading) parts.Moves.Tick(now);
         parts.Executor.Tick(now);
         parts.Intake.Tick(now);
-        if (parts.Throttle.Update(_leadership.CanAppend ? parts.Source.PaceAt(now) : null, now)) parts.Executor.ResumeHeld();
+        var pace = _leadership.CanAppend ? parts.Source.PaceAt(Core.Configuration, now) : null;
+        if (parts.Throttle.Update(pace, now)) parts.Executor.ResumeHeld();
         _effects.Announce(now);
 
         parts.TimeRecords.Tick(_leadership.Term, now, _leadership.CanAppend);

@@ -44,7 +44,7 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (local.FullResyncs == _cell.FullResyncs) _partial = (_store.LastLsn, now);
         _cell.Resyncs.Installed(local.FullResyncs);
         // A replica that is new, emptied or in doubt is stale until it has caught up.
-        if (!_core.Configuration.IsVoter(context.Self, _core.Incarnation)) _cell.IsStale = true;
+        if (!_core.Configuration.IsVoter(context.Self, _core.Incarnation) && !_core.IsEstablishedReader) _cell.IsStale = true;
     }
 
     /// <summary>

@@ -155,15 +155,15 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    /// <summary>The transfer with the most bytes left; null if none is active (ResyncThrottle.B1).</summary>
-    public TransferPace? PaceAt(long now)
+    /// <summary>The active transfer with the most bytes left, if any (ResyncThrottle.B1). A reader's does not count (R20).</summary>
+    public TransferPace? PaceAt(Configuration members, long now)
     {
         TransferPace? slowest = null;
         foreach (var session in _sessions)
         {
             if (session.Lease is not { Pin.IsRevoked: false } lease || session.BytesLeft == 0 || now - session.HeardAt > PaceSilenceMicros)
                 continue;
-            if (slowest?.BytesLeft >= session.BytesLeft) continue;
+            if (members.IsReader(session.To) || slowest?.BytesLeft >= session.BytesLeft) continue;
             long held = lease.Pin.BytesHeld;
             slowest = new TransferPace(session.BytesLeft, held < keepBytes / 2 ? long.MaxValue : keepBytes - held);
         }

@@ -129,7 +129,8 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
             var member = voter ? configuration.Voters[i] : configuration.Learners[i - voters];
             var node = member.Node;
             if (send && node != self) peers.Send(node, shard, StatusOf(own));
-            var role = node == core.Leader ? ShardRole.Leader : voter ? ShardRole.Follower : ShardRole.Learner;
+            var role = node == core.Leader ? ShardRole.Leader : voter ? ShardRole.Follower
+                : configuration.IsReader(node) ? ShardRole.Reader : ShardRole.Learner;
             var heard = node == self ? own : _heard.GetValueOrDefault(node, Unheard);
             // The last status of an unreachable replica is outdated.
             bool isUnreachable = now - heard.At > SilenceMicros;

@@ -9,6 +9,9 @@ public enum ShardRole
     Follower,
     Leader,
     Learner,
+
+    /// <summary>It follows the log for reads, and is never to vote.</summary>
+    Reader,
 }
 
 /// <summary>The states of a shard replica, as shown to operators. Values travel between nodes: append only.</summary>
@@ -23,7 +26,10 @@ public enum ShardState
 }
 
 /// <summary>The last known status of one replica.</summary>
-public sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn);
+public sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn)
+{
+    internal bool Votes => Role is ShardRole.Leader or ShardRole.Follower;
+}
 
 /// <summary>A shard's leader, as far as this node knows.</summary>
 public sealed record ShardLeadership(long Term, Guid? Leader)

@@ -64,6 +64,9 @@ public enum AdminOperation : byte
     /// <summary>Orders a snapshot of every shard for the archive.</summary>
     Snapshot = 18,
 
+    /// <summary>Makes the node a reader of the databases whose bits the argument has, or a voter if that is 0.</summary>
+    Role = 19,
+
     /// <summary>Makes all nodes present themselves as a single server if the argument is 1, and as a cluster if it is 0.</summary>
     Identity = 30,
 }

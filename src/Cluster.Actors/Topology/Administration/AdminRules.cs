@@ -10,6 +10,8 @@ internal static class AdminRules
     /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
     public const string Unconfirmed = "TRYAGAIN cannot confirm";
 
+    public const string ReadersNeedLevel = "a reader needs feature level 8: upgrade all nodes and run `cluster level raise`";
+
     /// <summary>The argument of a drain that must not lower the number of copies.</summary>
     public const int KeepCopies = 1;
 
@@ -43,6 +45,7 @@ internal static class AdminRules
             AdminOperation.Replace when isHere(node.Id) =>
                 ($"ERR {node.Name} is reachable: use CLUSTER DRAIN {node.Name} to empty it", null),
             AdminOperation.Replace => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.GivenUp })),
+            AdminOperation.Role => ChangeRole(content, node, order.Argument, isHere),
             AdminOperation.Forget => Forget(content, node, isHere, members),
             AdminOperation.AddVoter => Place(content, order.Argument, node, adds: true),
             AdminOperation.RemoveVoter => Place(content, order.Argument, node, adds: false),
@@ -57,21 +60,28 @@ internal static class AdminRules
     {
         int count = 0;
         foreach (int shard in content.RunningShards)
-            if (content.PlacementOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node))
+            if (content.HoldersOf(shard).Contains(node) || members[shard].Voters.Contains(node) || members[shard].Learners.Contains(node))
                 count++;
         return count;
     }
 
     private static bool LacksTakers(TopologyContent content, NodeEntry node, Func<Guid, bool> isHere)
     {
-        int takers = content.Nodes.Count(one => one.Id != node.Id && content.MarkOf(one.Id).Duty == NodeDuty.Serving && isHere(one.Id));
-        return content.Placements.Any(placed => takers < Math.Min(content.Replicas, placed.Length));
+        int takers = content.Nodes.Count(one => one.Id != node.Id && content.TakesVoters(one.Id) && isHere(one.Id));
+        return !content.IsReader(node.Id) && content.Placements.Any(placed => takers < Math.Min(content.Replicas, placed.Length));
     }
+
+    private static (string, TopologyContent?) ChangeRole(TopologyContent content, NodeEntry node, int databases, Func<Guid, bool> isHere) =>
+        content.Level < FeatureLevels.ClusterState ? ($"ERR {ReadersNeedLevel}", null)
+        : databases != 0 && LacksTakers(content, node, isHere)
+            ? ($"ERR {node.Name} stays a voter, because shards would lose a copy: "
+                + "first add or start a voter, or lower CLUSTER REPLICAS", null)
+        : ("", content.WithRole(node.Id, databases));
 
     private static (string, TopologyContent?) Drain(TopologyContent content, NodeEntry node)
     {
         foreach (var other in content.Nodes)
-            if (other.Id != node.Id && content.MarkOf(other.Id) is { Duty: NodeDuty.Serving, AwaySince: 0 })
+            if (other.Id != node.Id && content.TakesVoters(other.Id) && content.MarkOf(other.Id).AwaySince == 0)
                 return ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Draining }));
         return ($"ERR {node.Name} is the only node that serves, so its shards cannot move: start another node first", null);
     }
@@ -107,6 +117,7 @@ internal static class AdminRules
         if (!content.Map.Runs(shard)) return (GoneText(shard), null);
         var placement = content.Placements[shard];
         if (placement.Contains(node.Id) == adds) return ("", null);
+        if (adds && content.IsReader(node.Id)) return ($"ERR {node.Name} is a reader: run CLUSTER ROLE {node.Name} VOTER first", null);
         if (adds && content.MarkOf(node.Id).Duty != NodeDuty.Serving)
             return ($"ERR {node.Name} is being drained: run CLUSTER DRAIN {node.Name} CANCEL first", null);
         if (!adds && placement.Length == 1)

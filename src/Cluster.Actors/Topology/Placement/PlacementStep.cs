@@ -16,6 +16,9 @@ public enum PlacementStepKind : byte
 
     /// <summary><see cref="ReplicaCore.TransferLeadership"/>, because the leader's own replica is to be removed.</summary>
     TransferLeadership = 3,
+
+    /// <summary>Adds a reader's replica, or takes the vote from a replica that is to be one.</summary>
+    MakeReader = 4,
 }
 
 /// <summary>
@@ -25,11 +28,17 @@ public enum PlacementStepKind : byte
 /// </summary>
 public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
 {
-    public static PlacementStep Next(ImmutableArray<Guid> desired, Configuration configuration, Guid self)
+    public static PlacementStep Next(ImmutableArray<Guid> desired, Configuration configuration, Guid self) =>
+        Next(desired, [], configuration, self);
+
+    /// <param name="readers">One that is also desired becomes a voter.</param>
+    internal static PlacementStep Next(ImmutableArray<Guid> desired, ImmutableArray<Guid> readers, Configuration configuration, Guid self)
     {
+        foreach (var node in readers)
+            if (!configuration.TryFind(node, out _)) return new PlacementStep(PlacementStepKind.MakeReader, node);
         if (desired.IsDefaultOrEmpty) return default;
-        foreach (var learner in configuration.Learners)
-            if (!desired.Contains(learner.Node)) return new PlacementStep(PlacementStepKind.Remove, learner.Node);
+        foreach (var (node, _) in configuration.Learners)
+            if (!desired.Contains(node) && !(readers.Contains(node) && configuration.IsReader(node))) return Dismiss(node);
         if (configuration.Promoting > 0) return default;
         foreach (var node in desired)
             if (!configuration.IsVoter(node)) return new PlacementStep(PlacementStepKind.Add, node);
@@ -38,10 +47,12 @@ public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
         foreach (var voter in configuration.Voters)
         {
             if (desired.Contains(voter.Node)) continue;
-            if (voter.Node != self) return new PlacementStep(PlacementStepKind.Remove, voter.Node);
+            if (voter.Node != self) return Dismiss(voter.Node);
             isSurplus = true;
         }
 
         return isSurplus ? new PlacementStep(PlacementStepKind.TransferLeadership, desired[0]) : default;
+
+        PlacementStep Dismiss(Guid node) => new(readers.Contains(node) ? PlacementStepKind.MakeReader : PlacementStepKind.Remove, node);
     }
 }

@@ -46,8 +46,9 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         string nodes = string.Join(' ', content.Nodes.Select(node =>
             $"{StandingOf(marked, node.Id, members, now, time)}{members.IsHere(node.Id, now)}{SpareOf(node.Id, members) / StepBytes}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
-        var planned = PlacementPlanner.Plan(InputOf(marked, members, now, time));
-        var next = Unpin(marked, now, members, time).WithMoves(planned) ?? marked;
+        var input = InputOf(marked, members, now, time);
+        var next = Unpin(marked, now, members, time).WithMoves(PlacementPlanner.Plan(input))
+            ?? (input.Shards.All(static shard => shard.IsSettled) ? marked.WithoutPromoted() : null) ?? marked;
         if (!ReferenceEquals(next, content)) return next;
         _done = (content, members.Version, nodes);
         return null;
@@ -76,14 +77,17 @@ internal sealed class PlacementSweep(MembershipSettings settings)
             // A pinned shard does not move, but counts toward the balance.
             bool isMovable = known.Leader is { } leader && members.IsHere(leader, now)
                 && !IsHeldByHand(content, shard, members, now, time);
-            shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, known.Learners, isMovable ? known.Leader : null)
+            var learners = content.Unsettled(shard, known.Learners);
+            shards.Add(new PlannedShard(shard, content.PlacementOf(shard), known.Voters, learners, isMovable ? known.Leader : null)
             {
                 IsOutgoing = shard != ShardId.Meta && content.Map[shard].LeftIn > 0,
                 KeyBytes = known.Leader is { } reporter ? members.LastReportOf(reporter)?.Memory?.SizeOf(shard).KeyBytes ?? 0 : 0,
             });
         }
 
-        var nodes = content.Nodes.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, time))
+        // The planner empties a node that it finds only in the shards, as a voter that has become a reader.
+        var voters = content.Nodes.Where(node => !content.IsReader(node.Id));
+        var nodes = voters.Select(node => new PlannedNode(node.Id, node.Region, StandingOf(content, node.Id, members, now, time))
         {
             SpareKeyBytes = SpareOf(node.Id, members),
         });
@@ -93,7 +97,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     private NodeAvailability StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)
     {
         var mark = content.MarkOf(node);
-        if (mark.Duty == NodeDuty.Draining) return NodeAvailability.Draining;
+        if (mark.Duty == NodeDuty.Draining || content.IsReader(node)) return NodeAvailability.Draining;
         if (mark.Duty == NodeDuty.GivenUp) return NodeAvailability.Gone;
         if (mark.AwaySince != 0)
             return _replaceMicros > 0 && AwayFor(mark, members, now, time) >= _replaceMicros

@@ -47,7 +47,7 @@ internal sealed class LedShards(Guid self, long lastVersion = 0)
         for (int i = 0; i < replicas.Length; i++)
         {
             bool voter = i < known.Voters.Length;
-            if (voter != replicas[i].Role is not ShardRole.Learner
+            if (voter != Votes(replicas[i])
                 || replicas[i].Node != (voter ? known.Voters[i] : known.Learners[i - known.Voters.Length]))
                 return false;
         }
@@ -57,6 +57,8 @@ internal sealed class LedShards(Guid self, long lastVersion = 0)
 
     private static LedShard Describe(int shard, long term, ShardReport report) => new(
         shard, term, Leads: true,
-        [.. report.Replicas.Where(r => r.Role != ShardRole.Learner).Select(r => r.Node)],
-        [.. report.Replicas.Where(r => r.Role == ShardRole.Learner).Select(r => r.Node), .. report.Leaving]);
+        [.. report.Replicas.Where(Votes).Select(r => r.Node)],
+        [.. report.Replicas.Where(r => !Votes(r)).Select(r => r.Node), .. report.Leaving]);
+
+    private static bool Votes(ReplicaReport replica) => replica.Role is ShardRole.Leader or ShardRole.Follower;
 }

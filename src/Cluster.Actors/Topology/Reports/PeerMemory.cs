@@ -70,7 +70,7 @@ internal static class PeerMemory
         long ownBytes = MemoryBudget.OfProcess.KeyBytes, workBytes = long.MaxValue;
         foreach (var node in content.Nodes)
         {
-            if (context.Members.LastReportOf(node.Id)?.Memory is not { } report) continue;
+            if (IsReader(node.Id) || context.Members.LastReportOf(node.Id)?.Memory is not { } report) continue;
             workBytes = Math.Min(workBytes, report.WorkBytes / content.Nodes.Length);
             bool[] holds = [.. Enumerable.Range(0, tightest.Length).Select(shard => Holds(node.Id, shard))];
             nodes.Add(new KeyMemory(report.KeyBytesMax, shard => shard < holds.Length && holds[shard]));
@@ -98,6 +98,10 @@ internal static class PeerMemory
 
         shards.Directory.Shares.Nodes = [.. nodes];
         MemoryBudget.OfProcess.PeerWorkBytes = workBytes;
+
+        // R20. A node that was a voter until now counts while it still votes.
+        bool IsReader(Guid node) =>
+            content.IsReader(node) && !content.RunningShards.Any(shard => context.Members[shard].Voters.Contains(node));
 
         bool Holds(Guid node, int shard) =>
             content.Map.Runs(shard) && (context.Members[shard].Voters.Contains(node) || context.Members[shard].Learners.Contains(node));

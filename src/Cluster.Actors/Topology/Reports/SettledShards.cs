@@ -14,7 +14,7 @@ internal sealed class SettledShards(ShardMembersMap members)
     private long _epoch;
 
     public bool Contains(TopologyContent content, int shard) =>
-        _placements.TryGetValue(shard, out var nodes) && IsWithin(nodes, content.PlacementOf(shard));
+        _placements.TryGetValue(shard, out var nodes) && IsWithin(nodes, content.HoldersOf(shard));
 
     /// <summary>Call it with every topology that is adopted, and now and then for the reports.</summary>
     public void Review(TopologyContent content)
@@ -23,7 +23,7 @@ internal sealed class SettledShards(ShardMembersMap members)
         _epoch = content.Epoch;
         foreach (int shard in content.RunningShards)
         {
-            var (known, placement) = (members[shard], content.PlacementOf(shard));
+            var (known, placement) = (members[shard], content.HoldersOf(shard));
             bool isSettled = known.Leader is { } leader && members.IsCurrent(leader, _epoch)
                 ? IsWithin(known.Voters, placement) && IsWithin(known.Learners, placement)
                 : Contains(content, shard);
@@ -40,7 +40,7 @@ internal sealed class SettledShards(ShardMembersMap members)
     public void Take(TopologyContent content, NodeReport report)
     {
         if (report.Settled is not { } shards || report.Epoch != content.Epoch) return;
-        foreach (int shard in content.RunningShards.Intersect(shards)) _placements[shard] = content.PlacementOf(shard);
+        foreach (int shard in content.RunningShards.Intersect(shards)) _placements[shard] = content.HoldersOf(shard);
     }
 
     private static bool IsWithin(ImmutableArray<Guid> nodes, ImmutableArray<Guid> placement)

@@ -59,7 +59,7 @@ internal static class MoveRules
             return ($"ERR {next.Running.Length} old and new shards would run during the move, and the limit is {ThreadPlan.ShardsMax}: "
                 + "split single shards, or wait until retired ones are dropped", null);
 
-        var serving = content.Nodes.Where(node => content.MarkOf(node.Id).Duty == NodeDuty.Serving).OrderBy(node => node.Id).ToArray();
+        var serving = content.Nodes.Where(node => content.TakesVoters(node.Id)).OrderBy(node => node.Id).ToArray();
         var present = Array.FindAll(serving, node => isHere(node.Id) && content.MarkOf(node.Id).Presence != NodePresence.Leaving);
         int copies = Math.Clamp(serving.Length, 1, content.Replicas);
         if (present.Length < copies)

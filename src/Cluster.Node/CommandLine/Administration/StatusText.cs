@@ -31,7 +31,8 @@ internal static class StatusText
     public static void WriteNodes(ClusterStatus status, TextWriter to) =>
         WriteTable(to, ["node", "status", "clients", "http", "replicas", "leads"], status.Nodes.Select(node => new[]
         {
-            node.Name, node.Status, node.Resp, node.Http, $"{node.Replicas}", $"{node.Leads}",
+            node.Name, node.Role is null ? node.Status : $"{node.Status}, {node.Role}", node.Resp, node.Http,
+            $"{node.Replicas}", $"{node.Leads}",
         }));
 
     private static void WriteVerdict(ClusterStatus.VerdictRow verdict, ClusterStatus.NodeRow[] nodes, TextWriter to)
@@ -40,9 +41,13 @@ internal static class StatusText
             to.WriteLine($"meta shard: leader {meta.Leader ?? "none"}, in service {meta.InService}/{meta.Replicas}");
         foreach (var duty in nodes.Where(node => node.Duty != "serving").GroupBy(node => node.Duty, node => node.Name))
             to.WriteLine($"{duty.Key}: {string.Join(", ", duty)}");
+        foreach (var reader in nodes.Where(node => node.Role is not null)) to.WriteLine($"reader {reader.Name}: {TextOf(reader.Lag)}");
         to.WriteLine($"{verdict.Health}: {verdict.Summary}");
         to.WriteLine(MayStop(nodes.Where(node => node is { MayStop: true, Status: not "unreachable" }).Select(node => node.Name)));
     }
+
+    private static string TextOf(ReaderLag? lag) =>
+        lag is null ? "lag unknown" : lag.Records == 0 ? "up to date" : $"{lag.Millis} ms behind, records to apply: {lag.Records}";
 
     private static void WriteTable(TextWriter to, string[] header, IEnumerable<string[]> body) => TextTable.Write(to, [header, .. body]);
 }

@@ -51,9 +51,11 @@ internal sealed class TopText(int width, int height, bool hasColours)
     {
         var (samples, now) = (node.Usage?.Samples ?? [], node.Usage?.Samples.LastOrDefault());
         double peak = samples.Select(sample => sample.CommandsPerSecond).Append(1).Max();
+        string?[] notes =
+            [node.Status, node.Duty == "serving" ? null : node.Duty, node.Role, node.Lag is { } lag ? $"lag {lag.Millis} ms" : null];
         return
         [
-            node.Name, node.Duty == "serving" ? node.Status : $"{node.Status}, {node.Duty}", $"{node.Leads}/{node.Replicas}",
+            node.Name, string.Join(", ", notes.OfType<string>()), $"{node.Leads}/{node.Replicas}",
             $"{now?.CommandsPerSecond:N0}", now?.P99Ms is { } millis ? $"{millis:N1} ms" : "", Size(now?.MemoryBytes), Size(now?.DiskBytes),
             string.Concat(samples.Select(sample => Bars[(int)Math.Round(sample.CommandsPerSecond / peak * (Bars.Length - 1))])),
         ];

@@ -30,7 +30,7 @@ internal sealed class LocalClient
         var client = new LocalClient(resp.WriteTimeout + TimeSpan.FromSeconds(5), budgetBytes, request.Aborted);
         var session = resp.NewSession(origin.RemoteIpAddress is { } host ? new IPEndPoint(host, origin.RemotePort) : null, local: null);
         (session.User, session.IsKnown, session.Name) = (user, true, "console");
-        (session.Scope, session.IsNeverRedirected) = (KeyScope.Cluster, true);
+        (session.Scope, session.IsNeverRedirected, session.ReadOnly) = (KeyScope.Cluster, true, false);
         session.NoTouch = request.Context.Request.Method != "POST"; // Browsing makes no key hot, and saves none from eviction.
         var connection = new RespConnection(resp, session, new Transport(client._commands.Reader, client._replies.Writer));
         var serving = client.ServeAsync(resp.Clients, connection);

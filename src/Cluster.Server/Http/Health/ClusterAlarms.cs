@@ -14,7 +14,7 @@ internal static class ClusterAlarms
             shards => ForLeaderless(health, shards)),
         .. OfShards(AlarmKind.ReplicaOut, "not every replica is in service",
             health.Shards.Where(shard => shard is { Life: ShardLife.Serving, Leader: not null }
-                && !shard.Replicas.All(replica => replica.IsInService)),
+                && !shard.Replicas.Concat(shard.Readers).All(replica => replica.IsInService)),
             ForReplicas),
         .. OfShards(AlarmKind.FewCopies, $"fewer than the {health.Replicas} configured copies", health.ShortOfCopies,
             shards => ForCopies(health, shards)),
@@ -32,6 +32,7 @@ internal static class ClusterAlarms
             : $"Start {node.Name}, or check the network to it. If it is gone for good, ";
         return start + (
             health.Needed.Any(HasLostMajority) ? "first see to the shards without a leader."
+            : node.IsReader ? removal
             : !health.Shards.Any(shard => shard.Involves(node.Id)) ? $"run `cluster forget {name}`."
             : DrainCost.Of(health, node).LowersCopies ? $"add a node, and {removal}"
             : removal);
@@ -52,7 +53,7 @@ internal static class ClusterAlarms
     }
 
     private static string ForReplicas(ShardFacts[] shards) => string.Join(' ', shards
-        .SelectMany(shard => shard.Replicas).Where(replica => !replica.IsInService)
+        .SelectMany(shard => shard.Replicas.Concat(shard.Readers)).Where(replica => !replica.IsInService)
         .OrderBy(replica => replica.Node.Name, StringComparer.Ordinal)
         .Select(replica => (replica.Condition, replica.Node.Name) switch
         {
@@ -68,12 +69,12 @@ internal static class ClusterAlarms
     private static string ForCopies(ClusterHealth health, ShardFacts[] shards)
     {
         if (health.Meta is { Leader: null }) return "First see to the meta shard: no copy is added while it has no leader.";
-        int serving = health.Nodes.Count(node => node.Duty == NodeDuty.Serving), missing = health.Replicas - serving;
+        int serving = health.Nodes.Count(node => node.Serves), missing = health.Replicas - serving;
         if (missing <= 0)
             return shards.Any(shard => shard.IsPinned)
                 ? "They were placed by hand. Run `cluster rebalance`."
                 : "Wait for the new replicas, and keep all nodes running. `cluster placement` shows the progress.";
-        var resumed = health.Nodes.Where(node => node is { Duty: NodeDuty.Draining, Runs: true }).Take(missing)
+        var resumed = health.Nodes.Where(node => node is { Duty: NodeDuty.Draining, Runs: true, IsReader: false }).Take(missing)
             .Select(node => $"`cluster drain {ShellWord.Of(node.Name)} --cancel`").ToList();
         return (missing == 1 ? "Add a node" : $"Add {missing} nodes")
             + (resumed.Count == missing ? $", or run {string.Join(" and ", resumed)}" : "")

@@ -39,7 +39,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 
     /// <summary>Those with fewer voters than configured. A node that has always been alone is meant to be.</summary>
     public IEnumerable<ShardFacts> ShortOfCopies => Needed.Where(shard =>
-        (Nodes.Length > 1 || HasShrunk) && shard.Voters.Length < PlacementPlanner.ReplicasOf(shard.Shard, Replicas, nodes: Replicas));
+        (!IsAlone || HasShrunk) && shard.Voters.Length < PlacementPlanner.ReplicasOf(shard.Shard, Replicas, nodes: Replicas));
 
     /// <summary>How many more nodes may fail, whichever they are. -1 while a data shard has no leader.</summary>
     public int Spare => Shards is [] || Serving.Any(shard => shard.Leader is null) ? -1 : Math.Max(0, Needed.Min(SpareOf));
@@ -52,14 +52,19 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
             $"Writes may wait or fail in {weak} of {Serving.Count()} shards, because too few replicas are in service.",
         _ when Meta is { Leader: null } => "Every data shard serves, but the meta shard has no leader: nodes and users cannot change.",
         0 when Nodes.Length == 1 => "One node holds the only copy. It takes three to survive a failure.",
+        0 when IsAlone => "One node is the only voter. It takes three to survive a failure.",
         0 => "Every shard serves, but one more failure can stop that.",
         1 => "Every shard serves, and can take the failure of one more node.",
         var spare => $"Every shard serves, and can take the failure of {spare} more nodes.",
     };
 
-    /// <summary>Replicas are still to be created, to move, to return or to catch up.</summary>
-    public bool IsSettling =>
-        Shards is [] || Shards.Any(shard => !IsInPlace(shard) || shard.Voters.Any(voter => !voter.IsInService && !voter.IsFull));
+    private IEnumerable<NodeFacts> Voters => Nodes.Where(node => !node.IsReader);
+
+    private bool IsAlone => Voters.Count() == 1;
+
+    /// <summary>Voters, or that node's copies as a reader, are still to be created, to move, to return or to catch up.</summary>
+    public bool IsSettling(Guid node) => Shards is [] || Shards.Any(shard =>
+        !IsInPlace(shard) || LacksReader(shard, node) || shard.Voters.Any(voter => !voter.IsInService && !voter.IsFull));
 
     /// <summary>How many more of its voters may fail; -1 without a leader.</summary>
     public int SpareOf(ShardFacts shard) => shard.Leader is null ? -1 : Math.Max(0, MarginOf(shard));
@@ -85,6 +90,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     /// <summary>Why that node must not stop now; null if it may.</summary>
     public string? WhyNotStop(Guid node) =>
         Shards is [] ? "starting"
+        : Find(node)?.IsReader == true && !Shards.Any(shard => shard.Involves(node)) ? null
         : DamageOn(node) ?? Describe("no leader is reachable", Needed.Where(shard => shard.Leader is null))
             ?? Describe("without this node too few replicas can store a write", Needed.Where(shard => !CommitsWithout(shard, node)));
 
@@ -97,26 +103,27 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         Shards is [] ? "starting"
         : DamageOn(node)
             ?? Describe("not all replicas are in service",
-                Shards.Where(shard => !IsInPlace(shard) || !shard.Voters.All(one => one.IsInService)))
-            ?? ((Nodes.Length == 1 || Replicas < 3) && !ShortOfCopies.Any() ? null
+                Shards.Where(shard => !IsInPlace(shard) || !shard.Voters.All(one => one.IsInService) || LacksReader(shard, node)))
+            ?? ((IsAlone || Replicas < 3) && !ShortOfCopies.Any() ? null
                 : (this with { Policy = WritePolicy.Quorum }).WhyNotStop(node));
 
     /// <summary>The shards in which that node's replica is yet to come into service.</summary>
-    public IEnumerable<ShardFacts> AwaitedOn(Guid node) => Shards.Where(shard =>
-        shard.Life == ShardLife.Serving && shard.Planned.Contains(node)
-        && shard.On(node) is not ({ Votes: true } and ({ IsInService: true } or { IsFull: true })));
+    public IEnumerable<ShardFacts> AwaitedOn(Guid node) => Shards.Where(shard => LacksReader(shard, node)
+        || (shard.Life == ShardLife.Serving && shard.Planned.Contains(node)
+            && shard.On(node) is not ({ Votes: true } and ({ IsInService: true } or { IsFull: true }))));
 
     /// <summary>Why clients should pass that node over; null if not. Only what sets it apart from most other nodes counts.</summary>
     /// <param name="hasCaughtUp">Nothing was awaited on it at some time since its start.</param>
     public string? WhyNotServing(Guid node, bool hasCaughtUp)
     {
         if (Shards is []) return "starting";
-        if (2 * Nodes.Count(one => one.IsReached) <= Nodes.Length && Serving.All(shard => shard.Leader is null))
+        int voters = Voters.Count();
+        if (2 * Voters.Count(one => one.IsReached) <= voters && Serving.All(shard => shard.Leader is null))
             return "this node reaches no leader and no majority of the nodes";
 
         // Under overload every node has a replica that lags. Without a leader there is nothing to catch up with.
-        bool areMostCurrent = 2 * Nodes.Count(one => one.IsReached && !BehindOn(one.Id).Any()) > Nodes.Length;
-        var lagging = !hasCaughtUp ? AwaitedOn(node) : areMostCurrent ? BehindOn(node) : [];
+        bool areMostCurrent = 2 * Voters.Count(one => one.IsReached && !BehindOn(one.Id).Any()) > voters;
+        var lagging = !hasCaughtUp || Find(node)?.IsReader == true ? AwaitedOn(node) : areMostCurrent ? BehindOn(node) : [];
         return Describe("the replica on this node is catching up", lagging.Where(shard => shard.Leader is not null));
     }
 
@@ -133,9 +140,12 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     private bool CommitsWithout(ShardFacts shard, Guid node)
     {
         var storing = Storing(shard, without: node);
-        int outgoing = storing.RemoveAll(other => other.Duty != NodeDuty.Serving || !shard.Planned.Contains(other.Id));
+        int outgoing = storing.RemoveAll(other => !other.Serves || !shard.Planned.Contains(other.Id));
         return MarginOf(storing, shard.Voters.Length - outgoing, shard.IsMeta) >= 0;
     }
+
+    private static bool LacksReader(ShardFacts shard, Guid node) =>
+        shard.Life == ShardLife.Serving && shard.ReaderOn(node) is { IsInService: false };
 
     private static string? Describe(string problem, IEnumerable<ShardFacts> shards) =>
         ShardList.After(problem, shards.Select(shard => shard.Shard));
@@ -150,7 +160,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 
     private bool IsInPlace(ShardFacts shard)
     {
-        int possible = PlacementPlanner.ReplicasOf(shard.Shard, Replicas, Nodes.Count(node => node.Duty == NodeDuty.Serving));
+        int possible = PlacementPlanner.ReplicasOf(shard.Shard, Replicas, Nodes.Count(node => node.Serves));
         return shard.Leader is not null && (shard.IsPinned || shard.Planned.Length >= possible)
             && shard.Voters.Length == shard.Planned.Length && shard.Voters.All(voter => shard.Planned.Contains(voter.Node.Id));
     }

@@ -16,7 +16,7 @@ internal sealed record DrainCost(
         var held = health.Serving.Where(shard => shard.Involves(node.Id)).ToList();
         var others = health.Nodes.Where(other => other.Id != node.Id).ToList();
         int copies = Math.Min(health.Replicas, others.Count(other => other.TakesReplicas));
-        int voters = Math.Min(health.Replicas, others.Count(other => other.Duty == NodeDuty.Serving));
+        int voters = Math.Min(health.Replicas, others.Count(other => other.Serves));
 
         // The planner spreads them over the regions.
         var spread = others.Where(other => other.TakesReplicas).GroupBy(other => other.Region).SelectMany(region => region.Index());
@@ -32,7 +32,7 @@ internal sealed record DrainCost(
                 + $"{health.Replicas} copies{(spare == 0 ? ", and stop with the next failure" : "")}. Another node would prevent that.",
             margin < 0 && copies > 0 ? $"The nodes that are left cannot meet the commit policy `{health.Policy}`, so writes fail." : null,
             health.Needed.Any(shard => shard.Leader is null) ? "A shard has no leader, and the drain may wait for it." : null,
-            .. others.Where(other => other is { Runs: false, Duty: NodeDuty.Serving })
+            .. others.Where(other => other is { Runs: false, Serves: true })
                 .Select(other => $"{other.Name} is down, and the drain may wait for it."),
             .. full.Select(other => $"The disk or memory of {other.Name} is full, and the drain may wait for it."),
         ];

@@ -16,7 +16,12 @@ internal sealed record NodeFacts(
 
     public bool Runs => IsReached || IsBehindCut;
 
-    public bool TakesReplicas => Runs && Duty == NodeDuty.Serving;
+    public bool IsReader { get; init; }
+
+    /// <summary>It is to have its share of the replicas that vote.</summary>
+    public bool Serves => Duty == NodeDuty.Serving && !IsReader;
+
+    public bool TakesReplicas => Runs && Serves;
 
     public bool IsLinkedWith(NodeFacts other) => !Unheard.Contains(other.Id) && !other.Unheard.Contains(Id);
 }
@@ -41,6 +46,9 @@ internal sealed record ShardFacts(int Shard, long Term, Guid? LastLeader, Replic
 
     public bool IsPinned { get; init; }
 
+    /// <summary>Those that it is to have. They are no copies for the verdict.</summary>
+    public ReplicaFacts[] Readers { get; init; } = [];
+
     public long CommitLsn { get; init; }
 
     public long Bytes { get; init; }
@@ -58,6 +66,8 @@ internal sealed record ShardFacts(int Shard, long Term, Guid? LastLeader, Replic
             : null;
 
     public ReplicaFacts? On(Guid? node) => Array.Find(Replicas, replica => replica.Node.Id == node);
+
+    public ReplicaFacts? ReaderOn(Guid node) => Array.Find(Readers, reader => reader.Node.Id == node);
 
     public bool Involves(Guid node) => On(node) is not null || Planned.Contains(node);
 }

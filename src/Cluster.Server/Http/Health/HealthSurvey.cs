@@ -8,7 +8,9 @@ namespace Cluster.Node.Http;
 
 /// <summary>What one node answers about itself.</summary>
 /// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>
-internal sealed record NodeFindings(Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null)
+/// <param name="Readers">By node, in the shards that this one leads.</param>
+internal sealed record NodeFindings(
+    Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null)
 {
     /// <summary>Without the names of keys that the caller may not read.</summary>
     public NodeFindings For(Caller caller) => this with
@@ -45,6 +47,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
                 entry.Id, entry.Name, content.MarkOf(entry.Id).Duty, isReached, report?.Unheard ?? [], node.CutLinks.Contains(entry.Id))
             {
                 Region = entry.Region,
+                IsReader = content.IsReader(entry.Id),
                 IsSuperseded = content.MarkOf(entry.Id).Duty != NodeDuty.Serving && !isReached
                     && content.Nodes.Any(other => other.Id != entry.Id && other.Remote == entry.Remote),
             };
@@ -64,8 +67,10 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             if (view is { Leader: not null } && view.Term >= members.Term)
                 members = members with { Term = view.Term, Leader = view.Leader };
             var voters = members.Voters.IsEmpty ? planned : members.Voters;
-            return new(shard, members.Term, members.Leader, [.. voters.Concat(members.Learners).Select(ReplicaOf)], planned)
+            var replicas = voters.Concat(content.Unsettled(shard, members.Learners));
+            return new(shard, members.Term, members.Leader, [.. replicas.Select(ReplicaOf)], planned)
             {
+                Readers = [.. content.ReadersOf(shard).Except(voters).Select(ReplicaOf)],
                 Life = shard == ShardId.Meta ? ShardLife.Serving : map[shard].Life,
                 IsPinned = content.IsPinned(shard),
                 CommitLsn = view?.CommitLsn ?? cell.CommitLsn,
@@ -106,7 +111,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
         if (cell.Leadership is { Leader: { } leader, Term: var term } && term >= members.Term)
             members = members with { Term = term, Leader = leader };
         if (members.Leader != Self && !members.Voters.IsEmpty) return members;
-        var byVote = cell.Replicas.ToLookup(replica => replica.Role != ShardRole.Learner, replica => replica.Node);
+        var byVote = cell.Replicas.ToLookup(replica => replica.Votes, replica => replica.Node);
         return members with { Voters = [.. byVote[true]], Learners = [.. byVote[false]] };
     }
 }

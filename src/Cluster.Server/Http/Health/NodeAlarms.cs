@@ -19,7 +19,7 @@ internal static class NodeAlarms
             alarms = [.. alarms, .. OfReplicas(backend.Directory, name), .. OfArchive(backend, name), .. OfSlots(backend.Directory)];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
-            resp.CrossShard.Recent(resp.Backend?.Router.Map));
+            resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>

@@ -16,14 +16,15 @@ internal sealed record OverviewDocument(
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(
         string Name, string Status, string Duty, string Resp, int Replicas, int Leads, NodeUsage? Usage,
-        bool? MayStop = null, string? NeededBecause = null);
+        bool? MayStop = null, string? NeededBecause = null, string? Role = null, ReaderLag? Lag = null);
 
     /// <param name="Leader">Null unless it answers and has a majority.</param>
     /// <param name="Spare">How many more of its voters may fail; -1 without a leader.</param>
     public sealed record ShardRow(
-        int Shard, string? Leader, int Spare, long? Keys, long? Bytes, double OperationsPerSecond, ReplicaRow[] Replicas);
+        int Shard, string? Leader, int Spare, long? Keys, long? Bytes, double OperationsPerSecond, ReplicaRow[] Replicas,
+        ReplicaRow[]? Readers = null);
 
-    /// <param name="State">leader, follower, behind, full, down, or waiting for a leader.</param>
+    /// <param name="State">leader, follower, reader, behind, full, down, or waiting for a leader.</param>
     public sealed record ReplicaRow(string Node, string State, bool Votes, long? LagRecords);
 
     /// <param name="reports">Those of the nodes that have answered.</param>
@@ -35,7 +36,7 @@ internal sealed record OverviewDocument(
         var status = ClusterStatus.Of(health, topology, answers, shard => replicas[shard].Sum(replica => replica.OperationsPerSecond));
         var nodes = health.Nodes.Zip(status.Nodes, (node, row) => new NodeRow(
             row.Name, row.Status, row.Duty!, row.Resp, row.Replicas, row.Leads, reports.GetValueOrDefault(node.Id)?.Usage,
-            row.MayStop, row.NeededBecause));
+            row.MayStop, row.NeededBecause, row.Role, row.Lag));
         var verdict = status.Verdict!;
         return new(
             self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
@@ -46,12 +47,13 @@ internal sealed record OverviewDocument(
     private static ShardRow RowOf(ClusterHealth health, ShardFacts shard, NodeOverview.ReplicaUsage[] reported)
     {
         var (best, leader) = (reported.MaxBy(replica => replica.Lags.Count), shard.Leader);
-        var replicas = shard.Replicas.Select(replica => new ReplicaRow(
+        return new(
+            shard.Shard, leader?.Name, health.SpareOf(shard), best?.Keys, best?.Bytes, reported.Sum(replica => replica.OperationsPerSecond),
+            RowsOf(shard.Replicas), shard.Readers is [] ? null : RowsOf(shard.Readers));
+
+        ReplicaRow[] RowsOf(ReplicaFacts[] replicas) => Array.ConvertAll(replicas, replica => new ReplicaRow(
             replica.Node.Name, StateOf(replica, leader), replica.Votes,
             best is not null && best.Lags.TryGetValue(replica.Node.Id, out long lag) ? lag : null));
-        return new(
-            shard.Shard, leader?.Name, health.SpareOf(shard), best?.Keys, best?.Bytes,
-            reported.Sum(replica => replica.OperationsPerSecond), [.. replicas]);
     }
 
     private static string StateOf(ReplicaFacts replica, NodeFacts? leader) => replica switch
@@ -60,6 +62,7 @@ internal sealed record OverviewDocument(
         { IsFull: true } => "full",
         _ when leader is null => "waiting",
         { IsInService: false } => "behind",
+        { Votes: false, Node.IsReader: true } => "reader",
         _ => replica.Node.Id == leader.Id ? "leader" : "follower",
     };
 }

@@ -13,9 +13,11 @@ internal sealed record ClusterStatus(
     ClusterStatus.VerdictRow? Verdict = null)
 {
     /// <param name="NeededBecause">Why it may not stop.</param>
+    /// <param name="Role">"reader", or absent for a voter.</param>
+    /// <param name="Lag">Of a reader, unless no leader has answered.</param>
     public sealed record NodeRow(
         string Name, string Status, string Resp, string Http, int Replicas, int Leads,
-        string? Duty = null, bool? MayStop = null, string? NeededBecause = null);
+        string? Duty = null, bool? MayStop = null, string? NeededBecause = null, string? Role = null, ReaderLag? Lag = null);
 
     /// <param name="InService">Replicas that would store a record.</param>
     public sealed record ShardRow(int Shard, string? Leader, long Term, long CommitLsn, int Replicas, int InService);
@@ -43,20 +45,21 @@ internal sealed record ClusterStatus(
             .. ReshardAdvice.Of(topology, operations ?? (static _ => 0)),
         ];
         return new ClusterStatus(
-            [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health))], [.. health.Serving.Select(RowOf)],
+            [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health, answers))], [.. health.Serving.Select(RowOf)],
             [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move.WithoutKeys() : null,
             advice is [] ? null : advice, verdict);
     }
 
     /// <param name="view">Null if it has joined just now.</param>
-    private static NodeRow RowOf(NodeFacts node, NodeView? view, ClusterHealth health)
+    private static NodeRow RowOf(NodeFacts node, NodeView? view, ClusterHealth health, IEnumerable<NodeFindings> answers)
     {
         var status = node.IsReached ? view?.Status ?? NodeStatus.Joining : node.IsBehindCut ? NodeStatus.Up : NodeStatus.Unreachable;
         string? need = health.WhyNotStop(node.Id);
         return new(
             node.Name, ApiJson.NameOf(status), view?.Resp ?? "", view?.Http ?? "",
-            health.Serving.Count(shard => shard.On(node.Id) is not null),
-            health.Serving.Count(shard => shard.Leader?.Id == node.Id), TopologyCommands.DutyText(node.Duty), need is null, need);
+            health.Serving.Count(shard => (shard.On(node.Id) ?? shard.ReaderOn(node.Id)) is not null),
+            health.Serving.Count(shard => shard.Leader?.Id == node.Id), TopologyCommands.DutyText(node.Duty), need is null, need,
+            node.IsReader ? "reader" : null, node.IsReader ? ReaderLag.Of(node.Id, answers) : null);
     }
 
     private static ShardRow RowOf(ShardFacts shard) => new(

@@ -51,7 +51,7 @@ public sealed class NodeHealth
     internal string? NotStoppableBecause => Verdict.WhyNotStop(Survey?.Self ?? Guid.Empty);
 
     /// <summary>Unlike <see cref="NotReplicatedBecause"/>, it ends also in a cluster of too few nodes.</summary>
-    internal bool AwaitsReplicas => Pending is not null || Verdict.IsSettling;
+    internal bool AwaitsReplicas => Pending is not null || Verdict.IsSettling(Survey?.Self ?? Guid.Empty);
 
     internal ConcurrentQueue<Func<IEnumerable<Alarm>>> AlarmSources { get; } = new();
 

@@ -18,7 +18,8 @@ internal static class ReshardAdvice
         ShardView[] shards = [.. topology.Serving];
         string first = topology.Level < FeatureLevels.PeerRequests ? "after `cluster level raise`, " : "";
         List<string> advice = [];
-        int nodes = topology.Placement.Nodes.Count(node => node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 });
+        int nodes = topology.Placement.Nodes.Count(node =>
+            node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 } && topology.Find(node.Node)?.IsReader != true);
         // One shard under the standalone identity is a choice, and spreading it would break the software that it was made for.
         if (shards.Length > (topology.IsStandalone ? 1 : 0) && nodes > shards.Length)
         {

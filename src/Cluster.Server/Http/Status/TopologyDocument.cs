@@ -10,9 +10,10 @@ internal sealed record TopologyDocument(
     long Epoch, [Optional] int? Level, [Optional] int? RequiredLevel, TopologyDocument.NodeRow[] Nodes, TopologyDocument.ShardRow[] Shards,
     TopologyDocument.Moves? Placement = null, MoveProgress? Move = null)
 {
+    /// <param name="Role">"reader", or absent for a voter.</param>
     public sealed record NodeRow(
         Guid Id, string Name, string Remote, string Resp, string Http, string Region, NodeStatus Status,
-        int? LowestLevel = null, int? HighestLevel = null);
+        int? LowestLevel = null, int? HighestLevel = null, string? Role = null);
 
     /// <param name="Life">serving, planned or retired. It and the keys are there once the cluster has had a move.</param>
     public sealed record ShardRow(
@@ -27,7 +28,8 @@ internal sealed record TopologyDocument(
     public static TopologyDocument Of(TopologyView view)
     {
         var nodes = view.Nodes.Select(node => new NodeRow(
-            node.Id, node.Name, node.Remote, node.Resp, node.Http, node.Region, node.Status, node.Levels?.Lowest, node.Levels?.Highest));
+            node.Id, node.Name, node.Remote, node.Resp, node.Http, node.Region, node.Status, node.Levels?.Lowest, node.Levels?.Highest,
+            node.IsReader ? "reader" : null));
         var shards = view.Shards.Select(shard => new ShardRow(
             shard.Shard, shard.Term, shard.Leader is { } leader ? view.NameOf(leader) : null, shard.CommitLsn,
             [.. shard.Replicas.Select(one => new ReplicaRow(view.NameOf(one.Node), one.Role, one.State, one.AppliedLsn, one.DurableLsn))],

@@ -100,7 +100,10 @@ internal static class ClusterCommands
         output.Bulk(NodeIdText(node.Id));
     }
 
-    /// <summary>id ip:port@cport flags primary ping pong epoch link slots: every node is a primary of the shards that it leads.</summary>
+    /// <summary>
+    /// id ip:port@cport flags primary ping pong epoch link slots: every voter is a primary of the shards that it leads. The format gives
+    /// a replica one primary, so a reader names the leader of the first shard that it follows.
+    /// </summary>
     private static string Nodes(RespServices services)
     {
         var topology = services.Topology.Current;
@@ -108,10 +111,14 @@ internal static class ClusterCommands
         foreach (var node in topology.Nodes)
         {
             bool gone = node.Status is NodeStatus.Unreachable or NodeStatus.Down;
-            string flags = (node.Id == services.NodeId ? "myself," : "") + "master" + (gone ? ",fail" : "");
+            // A voter that is becoming a reader may still lead.
+            bool follows = node.IsReader && !ranges.Exists(range => range.Shard.Leader == node.Id);
+            string flags = (node.Id == services.NodeId ? "myself," : "") + (follows ? "slave" : "master") + (gone ? ",fail" : "");
+            var followed = ranges.Where(range => follows && range.Shard.Replicas.Any(replica => replica.Node == node.Id));
+            string primary = followed.Select(range => range.Shard.Leader).FirstOrDefault() is { } leader ? NodeIdText(leader) : "-";
             string bus = node.Remote[(node.Remote.LastIndexOf(':') + 1)..];
             text.Append(CultureInfo.InvariantCulture,
-                $"{NodeIdText(node.Id)} {node.Resp}@{bus} {flags} - 0 0 {topology.Epoch} {(gone ? "disconnected" : "connected")}");
+                $"{NodeIdText(node.Id)} {node.Resp}@{bus} {flags} {primary} 0 0 {topology.Epoch} {(gone ? "disconnected" : "connected")}");
             foreach (var (shard, first, last) in ranges)
                 if (shard.Leader == node.Id) text.Append(CultureInfo.InvariantCulture, $" {first}-{last}");
             text.Append('\n');

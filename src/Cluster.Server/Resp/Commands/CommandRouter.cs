@@ -273,7 +273,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         if (!read && IsNamed) return NamedBatch(shard);
         // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
         bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
-            && ShowsBookmark(shard) && (session.MaxStaleness > TimeSpan.Zero || !ClientLibraries.SendsReadOnlyUnasked(session));
+            && ShowsBookmark(shard)
+            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
         ref int batch = ref _batchOf[Entry(shard, readOnly)];
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);

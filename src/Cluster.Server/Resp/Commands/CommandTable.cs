@@ -54,7 +54,7 @@ internal static class CommandTable
                 Memory),
             new("module", -2, Loading, NoKey, Subcommand, "Shows that no module is loaded.", Local(ServerCommands.Module)),
             new("time", 1, Early, NoKey, "", "Returns the time of this node.", Local(ServerCommands.Time)),
-            new("role", 1, Early, NoKey, "", "Says master, because every node accepts writes.", Local(ServerCommands.Role)),
+            new("role", 1, Early, NoKey, "", "Says master on every voter, and slave on a reader.", Local(RoleReplies.Role)),
             new("sentinel", -2, Early | NoMulti, NoKey, Subcommand, "On the Sentinel port, names a node for Sentinel clients.",
                 Local(SentinelCommands.Answer)),
             new("lastsave", 1, Early, NoKey, "", "Returns the current time, because every write is saved.", Local(ServerCommands.LastSave)),

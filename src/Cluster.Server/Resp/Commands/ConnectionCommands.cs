@@ -128,7 +128,7 @@ internal static class ConnectionCommands
         output.Bulk("mode"u8);
         output.Bulk(router.Services.Mode);
         output.Bulk("role"u8);
-        output.Bulk("master"u8);
+        output.Bulk(RoleReplies.OwnReader(router.Services) is null ? "master"u8 : "replica"u8);
         output.Bulk("modules"u8);
         output.ArrayHeader(0);
         output.Flush();
@@ -170,7 +170,7 @@ internal static class ConnectionCommands
 
     public static void ReadOnly(CommandRouter router, CommandArguments arguments)
     {
-        router.Session.ReadOnly = true;
+        (router.Session.ReadOnly, router.Session.IsReadOnlyUnasked) = (true, false);
         router.Ok();
     }
 

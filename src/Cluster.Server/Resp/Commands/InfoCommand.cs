@@ -251,7 +251,7 @@ internal static class InfoCommand
                 Line("acl_access_denied_channel", services.Access.Log.Total("channel"));
                 break;
             case "replication":
-                Line("role", "master");
+                RoleReplies.Info(services, Line);
                 Line("shards_led", ClusterCommands.ShardsLed(services));
                 Replication(services, Line);
                 break;

@@ -8,7 +8,7 @@ internal static class ResetCommand
         var session = router.Session;
         router.Transaction?.Reset();
         session.Connection!.StopPushes();
-        (session.Name, session.Protocol, session.ReadOnly, session.NextWrite) = ("", 2, false, default);
+        (session.Name, session.Protocol, session.NextWrite) = ("", 2, default);
         (session.Replies, session.NoEvict, session.NoTouch, session.LacksDatabase) = (ReplyMode.On, false, false, false);
         session.Database = 0;
         router.Round.UnmutingReply = "+RESET\r\n";

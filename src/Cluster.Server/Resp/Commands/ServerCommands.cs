@@ -17,17 +17,6 @@ internal static class ServerCommands
         else Subcommands.HelpOrRefuse(ref output, "module", arguments);
     }
 
-    /// <summary>Every node accepts writes, so each is a master. The offset is that of INFO replication.</summary>
-    public static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)
-    {
-        long offset = 0;
-        for (int shard = 0; shard < router.Backend?.Directory.Shards; shard++) offset += router.Backend.Directory[shard].CommitLsn;
-        output.ArrayHeader(3);
-        output.Bulk("master"u8);
-        output.Integer(offset);
-        output.ArrayHeader(0);
-    }
-
     /// <summary>An acknowledged write is already in the log, so the data is saved up to now.</summary>
     public static void LastSave(ref RespOutput output, CommandRouter router, CommandArguments arguments) =>
         output.Integer(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());

@@ -6,8 +6,8 @@ using Cluster.Actors.Topology;
 namespace Cluster.Node.Resp;
 
 /// <summary>
-/// CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ADDVOTER and REMOVEVOTER shard node, REBALANCE, REPLICAS n and LEVEL RAISE. Each
-/// replies once the topology change is committed. CLUSTER PLACEMENT and CLUSTER LEVEL show the progress.
+/// CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ROLE, ADDVOTER, REMOVEVOTER, REBALANCE, REPLICAS n and LEVEL RAISE.
+/// Each replies once the topology change is committed. CLUSTER PLACEMENT and CLUSTER LEVEL show the progress.
 /// </summary>
 internal static class TopologyCommands
 {
@@ -16,6 +16,7 @@ internal static class TopologyCommands
         if (arguments.Is(1, "DRAIN"u8)) Drain(router, arguments);
         else if (arguments.Is(1, "REPLACE"u8)) OfNode(router, arguments, AdminOperation.Replace);
         else if (arguments.Is(1, "FORGET"u8)) OfNode(router, arguments, AdminOperation.Forget);
+        else if (arguments.Is(1, "ROLE"u8)) ChooseRole(router, arguments);
         else if (arguments.Is(1, "ADDVOTER"u8)) OfShard(router, arguments, AdminOperation.AddVoter);
         else if (arguments.Is(1, "REMOVEVOTER"u8)) OfShard(router, arguments, AdminOperation.RemoveVoter);
         else if (arguments.Is(1, "REBALANCE"u8)) Give(router, AdminOperation.Rebalance, Guid.Empty, 0);
@@ -66,6 +67,17 @@ internal static class TopologyCommands
         else router.Fail("ERR expected CLUSTER REPLICAS count"u8);
     }
 
+    private static void ChooseRole(CommandRouter router, CommandArguments arguments)
+    {
+        List<string> listed = [];
+        for (int i = 4; i < arguments.Count; i++) listed.Add(arguments.Text(i));
+        int? databases = arguments.Count == 4 && arguments.Is(3, "VOTER"u8) ? 0
+            : arguments.Count >= 4 && arguments.Is(3, "READER"u8) ? Reader.DatabasesOf(listed) : null;
+        if (databases is null) router.Fail("ERR expected CLUSTER ROLE node VOTER, or CLUSTER ROLE node READER [database 0 to 15 ...]"u8);
+        else if (TryFind(router, arguments.Text(2), out var node) && router.TryLevel(FeatureLevels.ClusterState))
+            Give(router, AdminOperation.Role, node.Id, databases.Value);
+    }
+
     private static void ChooseIdentity(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count != 3 || !(arguments.Is(2, "STANDALONE"u8) || arguments.Is(2, "CLUSTER"u8)))
@@ -109,7 +121,10 @@ internal static class TopologyCommands
                     .ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture)
                 : node.IsHeard ? "here" : "unheard";
             text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyText(node.Duty)} "
-                + $"replicas={node.Replicas} leaders={node.Leaders} silent-since={away}\r\n");
+                + $"replicas={node.Replicas} leaders={node.Leaders} silent-since={away}");
+            if (topology.Find(node.Node)?.Reader is { } reader)
+                text.Append(" role=reader databases=" + (Reader.TextOf(reader.Databases) ?? "all"));
+            text.Append("\r\n");
         }
 
         text.Append(

@@ -21,7 +21,7 @@ internal sealed class Sentinel(string masterName, ITopologyView topology)
     public Broker Events { get; } = new();
 
     /// <summary>Null during an election, and while this node is cut off. Clients then ask the next Sentinel.</summary>
-    public NodeView? Master => topology.Current is { Shards: [{ Leader: { } leader }, ..] } view ? view.Find(leader) : null;
+    public NodeView? Master => topology.Current.Primary;
 
     /// <summary>What the connections of the Sentinel port share. It has no shards, so no command there can reach data.</summary>
     public static RespServices ServicesBeside(RespServices node, string masterName) =>

@@ -56,7 +56,7 @@ internal static class SentinelCommands
                 output.Ok();
                 break;
             case ("replicas" or "slaves", 3):
-                output.ArrayHeader(0);
+                ListReaders(ref output, router.Services.Topology.Current);
                 break;
             case ("sentinels", 3):
                 ListOthers(ref output, router);
@@ -94,8 +94,24 @@ internal static class SentinelCommands
         var (view, (host, port)) = (services.Topology.Current, ClusterCommands.Split(master.Resp));
         WriteFields(ref output,
             "name", services.Sentinel!.MasterName, "ip", host, "port", $"{port}", "runid", ClusterCommands.NodeIdText(master.Id),
-            "flags", "master", "role-reported", "master", "config-epoch", $"{view.Epoch}", "num-slaves", "0",
+            "flags", "master", "role-reported", "master", "config-epoch", $"{view.Epoch}", "num-slaves", $"{view.Readers.Count()}",
             "num-other-sentinels", $"{view.Nodes.Length - 1}", "quorum", $"{view.Nodes.Length / 2 + 1}");
+    }
+
+    /// <summary>Clients pass over a replica that is down, so one that rebuilds is called that too.</summary>
+    private static void ListReaders(ref RespOutput output, TopologyView view)
+    {
+        output.ArrayHeader(view.Readers.Count());
+        foreach (var reader in view.Readers)
+        {
+            var ((host, port), primary) = (ClusterCommands.Split(reader.Resp), RoleReplies.PrimaryOf(view));
+            bool serves = view.IsInService(reader);
+            WriteFields(ref output,
+                "name", reader.Resp, "ip", host, "port", $"{port}", "runid", ClusterCommands.NodeIdText(reader.Id),
+                "flags", serves ? "slave" : "s_down,slave", "role-reported", "slave",
+                "master-link-status", serves && view.Primary is not null ? "ok" : "err", "master-host", primary.Host,
+                "master-port", $"{primary.Port}", "slave-priority", "0", "slave-repl-offset", $"{RoleReplies.OffsetOf(view, reader)}");
+        }
     }
 
     /// <summary>The topology has no Sentinel ports. Nodes with this node's port for data are taken to have its Sentinel port too.</summary>
@@ -126,8 +142,8 @@ internal static class SentinelCommands
         var (services, master) = (router.Services, router.Services.Sentinel!.Master);
         output.Text($"# Server\r\nredis_version:{InfoCommand.RedisVersion}\r\nredis_mode:sentinel\r\n\r\n"
             + "# Sentinel\r\nsentinel_masters:1\r\n"
-            + $"master0:name={services.Sentinel!.MasterName},status={(master is null ? "odown" : "ok")},address={master?.Resp},slaves=0,"
-            + $"sentinels={services.Topology.Current.Nodes.Length}\r\n");
+            + $"master0:name={services.Sentinel!.MasterName},status={(master is null ? "odown" : "ok")},address={master?.Resp},"
+            + $"slaves={services.Topology.Current.Readers.Count()},sentinels={services.Topology.Current.Nodes.Length}\r\n");
     }
 
     private static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)

@@ -49,7 +49,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
             _led[shard] = new ArchiveSource(store, new Term(leadership.Term))
             {
                 AllowsBranches = AllowsLevel7,
-                AllowsLayers = () => node.Topology?.Content.Level >= FeatureLevels.ClusterState,
+                AllowsLevel8 = () => node.Topology?.Content.Level >= FeatureLevels.ClusterState,
                 IsSteady = AllowsLevel7,
                 Rest = () => cell.Rest is { } rest ? new ArchiveRest(cell.Shard, rest.Term, rest.Last, rest.Through) : null,
             };

@@ -47,7 +47,7 @@ internal static class OldGenerations
         var objects = new List<StoredObject>();
         await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
         {
-            if (ArchiveNames.KindOf(item.Name) != ArchiveNameKind.Unknown)
+            if (ArchiveNames.KindOf(item.Name) != ArchiveNameKind.Unknown || TailSkip.Of(item.Name)?.Name == item.Name)
                 objects.Add(item);
         }
 

@@ -30,8 +30,8 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>False while the shard may get a leader that knows no branches, and would continue the abandoned one.</summary>
     public Func<bool> AllowsBranches { get; init; } = static () => true;
 
-    /// <summary>False while a node may apply retention that does not know that snapshots share parts.</summary>
-    internal Func<bool> AllowsLayers { get; init; } = static () => false;
+    /// <summary>False while a node may not know that snapshots share parts, or the skips of tails.</summary>
+    internal Func<bool> AllowsLevel8 { get; init; } = static () => false;
 
     /// <inheritdoc cref="ArchiveRange.IsSteady"/>
     internal Func<bool> IsSteady { get; init; } = static () => false;

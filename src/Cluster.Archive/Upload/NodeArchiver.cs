@@ -180,6 +180,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
             await _keeper.MergeAsync(Archiving().ToHashSet(), cancellation).ConfigureAwait(false);
             await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
+            await _context!.SkipDeletedAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -223,14 +224,20 @@ public sealed class NodeArchiver : IAsyncDisposable
             return;
         await OpenAsync(cancellation).ConfigureAwait(false);
         _context!.CheckLease();
-        try
+        foreach (var kept in new[] { policy, policy with { SnapshotsMin = int.MaxValue } })
         {
-            await _clearing!.RunAsync(policy, cancellation).ConfigureAwait(false);
+            try
+            {
+                await _clearing!.RunAsync(kept, cancellation).ConfigureAwait(false);
+                break;
+            }
+            catch (ObjectStoreException error) when (_context.Store.Protections.Explains(error))
+            {
+                // The start has warned that retention frees nothing here. A run that keeps all snapshots still gets to the left-over tails.
+            }
         }
-        catch (ObjectStoreException error) when (_context.Store.Protections.Explains(error))
-        {
-            // The start has warned that retention frees nothing here.
-        }
+
+        await _context.SkipDeletedAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Archives a snapshot that the shard's owner has begun. If the shard needs a new chain, it starts there.</summary>
@@ -273,7 +280,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
 
         var offset = start.ExpiryOffsetAt(end.Lsn);
-        long? layerBytes = _options.LayersSnapshots && led.Source.AllowsLayers() ? SnapshotUploader.LayerBytes : null;
+        long? layerBytes = _options.LayersSnapshots && led.Source.AllowsLevel8() ? SnapshotUploader.LayerBytes : null;
         var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, layerBytes, cancellation)
             .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
@@ -392,6 +399,9 @@ public sealed class NodeArchiver : IAsyncDisposable
             if (_context is not null)
                 return;
             var store = await _options.Open(cancellation).ConfigureAwait(false);
+            if (store is RetryingObjectStore { Protections.DeniesDeletes: true } keeping)
+                store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries,
+                    () => Select(static _ => true).Exists(static led => led.Source.AllowsLevel8()));
             var ended = PreviousProcesses.Read(_options.SpoolFolder);
             var context = new UploadContext
             {

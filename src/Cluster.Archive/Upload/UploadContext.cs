@@ -44,7 +44,7 @@ internal sealed class UploadContext
         while (true)
         {
             var last = Volatile.Read(ref _tailSequence);
-            var next = Math.Max(last + 1, Now);
+            var next = Math.Max(Math.Max(last, (Store as TailSkippingStore)?.OwnSequence ?? 0) + 1, Now);
             if (Interlocked.CompareExchange(ref _tailSequence, next, last) == last)
                 return next;
         }
@@ -75,6 +75,10 @@ internal sealed class UploadContext
             throw new ObjectStoreException(ObjectStoreProblem.Denied, "archive to", Store.Address,
                 "the lease is not held: another process archives for this node, or the store has been unreachable for too long");
     }
+
+    /// <summary>Completes the deletions of tails that the bucket has denied.</summary>
+    public Task SkipDeletedAsync(CancellationToken cancellation) =>
+        (Store as TailSkippingStore)?.SkipDeletedAsync(cancellation) ?? Task.CompletedTask;
 
     /// <summary>Deletes the side object first: orphaned content is harmless, but a side object without content is damage.</summary>
     public async Task DeleteAsync(ArchiveObject value, CancellationToken cancellation)

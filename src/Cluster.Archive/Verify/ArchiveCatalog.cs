@@ -221,7 +221,7 @@ public sealed class ArchiveCatalog
         var referenced = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (name, bytes) in listed)
         {
-            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown)
+            if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown && TailSkip.Of(name)?.Name != name)
                 _findings.Add(new(ArchiveFindingKind.Foreign, name, "not a valid name for an archive object"));
             if (!small.TryGetValue(name, out var read))
                 continue;

@@ -62,24 +62,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
     public async IAsyncEnumerable<StoredObject> ListAfterAsync(
         string prefix, string after, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        // Restart an interrupted listing, because a partial one would be misleading.
-        var found = await RunAsync(
-            "list",
-            prefix,
-            async (token, limit) =>
-            {
-                var items = new List<StoredObject>();
-                var listing = after.Length == 0 ? inner.ListAsync(prefix, token) : inner.ListAfterAsync(prefix, after, token);
-                await foreach (var item in listing.ConfigureAwait(false))
-                {
-                    items.Add(item);
-                    limit.CancelAfter(policy.AttemptTimeout);
-                }
-
-                return items;
-            },
-            cancellation).ConfigureAwait(false);
-        foreach (var item in found)
+        foreach (var item in await ListWhileAsync(prefix, after, static (_, _) => true, cancellation).ConfigureAwait(false))
             yield return item;
     }
 
@@ -94,6 +77,28 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
         cancellation);
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
+
+    /// <summary>Restarts an interrupted listing, because a partial one would be misleading.</summary>
+    /// <param name="goesOn">Gets each object and the count before it. False ends the listing before that object.</param>
+    internal Task<List<StoredObject>> ListWhileAsync(
+        string prefix, string after, Func<StoredObject, int, bool> goesOn, CancellationToken cancellation) => RunAsync(
+        "list",
+        prefix,
+        async (token, limit) =>
+        {
+            var items = new List<StoredObject>();
+            var listing = after.Length == 0 ? inner.ListAsync(prefix, token) : inner.ListAfterAsync(prefix, after, token);
+            await foreach (var item in listing.ConfigureAwait(false))
+            {
+                if (!goesOn(item, items.Count))
+                    break;
+                items.Add(item);
+                limit.CancelAfter(policy.AttemptTimeout);
+            }
+
+            return items;
+        },
+        cancellation);
 
     private async Task<StoredObject?> IsStoredAsync(string name, ObjectContent content, CancellationToken cancellation)
     {

@@ -33,6 +33,8 @@ internal sealed class ReplicatedShard : IDisposable
     /// <summary>The time that writers see.</summary>
     public TimeSpan Clock { get; set; }
 
+    public bool IsAtLevel8 { get; set; }
+
     public int Leader { get; private set; }
 
     public ShardStore Store => _replicas[Leader].Store;
@@ -105,7 +107,10 @@ internal sealed class ReplicatedShard : IDisposable
         if (Source is null || Source.Term != _term)
         {
             Store.AppendNoOp(_term, Now);
-            Source = new ArchiveSource(Store, _term) { IsSteady = () => _rest is not null, Rest = () => _rest };
+            Source = new ArchiveSource(Store, _term)
+            {
+                IsSteady = () => _rest is not null, Rest = () => _rest, AllowsLevel8 = () => IsAtLevel8,
+            };
         }
 
         Flush(Leader);

@@ -19,8 +19,12 @@ internal interface IProbedStore : IObjectStore
 /// overwrites the probe and is detected. It needs no right that the archive does not need: its names end like a lease's, which a policy
 /// against overwrites must exempt. Without permission to delete, each start leaves a few bytes behind.
 /// </summary>
-internal static class StoreProbe
+internal sealed class StoreProbe(IProbedStore store, CancellationToken cancellation)
 {
+    private const int RunsMax = 4;
+
+    private bool _wasDenied;
+
     /// <summary>Probes a built-in store, and disposes it if that fails.</summary>
     public static async Task<T> PrepareAsync<T>(T store, CancellationToken cancellation) where T : IObjectStore
     {
@@ -37,13 +41,34 @@ internal static class StoreProbe
         }
     }
 
+    /// <summary>
+    /// A denial may pass, as while rights are changed. So it counts as a policy only if the next run, whose first put is allowed, agrees.
+    /// </summary>
     public static async Task<StoreProtections> RunAsync(IProbedStore store, string prefix, CancellationToken cancellation)
     {
+        StoreProtections? before = null;
+        for (var run = 0; run < RunsMax; run++)
+        {
+            var probe = new StoreProbe(store, cancellation);
+            var found = await probe.RunOnceAsync(prefix).ConfigureAwait(false);
+            if (!probe._wasDenied || found == before)
+                return found;
+            before = found;
+        }
+
+        throw new ObjectStoreException(ObjectStoreProblem.Denied, "open", store.Address, "the server denies requests only at times");
+    }
+
+    private static ObjectContent RandomContent() => ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32));
+
+    private async Task<StoreProtections> RunOnceAsync(string prefix)
+    {
+        var s3 = store as S3ObjectStore;
+        s3?.Dialect = default;
         var stem = $"{prefix}{(prefix.Length == 0 || prefix.EndsWith('/') ? "" : "/")}probe-{Guid.NewGuid():N}";
         var (name, missing) = (stem + ".lease", stem + "-missing.lease");
         var first = RandomNumberGenerator.GetBytes(32);
-        var (put, creating) = await CreateAsync(store, name, ObjectContent.FromBytes(first), cancellation).ConfigureAwait(false);
-        var s3 = store as S3ObjectStore;
+        var (put, creating) = await CreateAsync(name, ObjectContent.FromBytes(first)).ConfigureAwait(false);
         var tagIsMd5 = s3 is not null && S3Dialect.TagIsMd5(put.Tag, S3ObjectStore.Md5(new MemoryStream(first)));
         StoreProtections found;
         bool deletes;
@@ -56,31 +81,29 @@ internal static class StoreProbe
             var listed = false;
             await foreach (var item in store.ListAsync(name, cancellation).ConfigureAwait(false))
                 listed |= item.Name == name;
-            var verifies = await RefusesWrongDigestAsync(store, stem + "-digest.lease", creating, cancellation).ConfigureAwait(false);
+            var verifies = await RefusesWrongDigestAsync(stem + "-digest.lease", creating).ConfigureAwait(false);
             s3?.Dialect = new S3Dialect { ComparesTags = tagIsMd5 && !verifies };
-            var creates = await TryPutAsync(store, name, PutCondition.IfAbsent, cancellation).ConfigureAwait(false) == false;
-            var replaces = await ReplacesAsync(store, name, cancellation).ConfigureAwait(false);
-            if (replaces
-                && await TryPutAsync(store, missing, PutCondition.IfTag(store.UnusedTag), cancellation).ConfigureAwait(false) == true)
+            var creates = await TryPutAsync(name, PutCondition.IfAbsent).ConfigureAwait(false) == false;
+            var replaces = await ReplacesAsync(name).ConfigureAwait(false);
+            if (replaces && await TryPutAsync(missing, PutCondition.IfTag(store.UnusedTag)).ConfigureAwait(false) == true)
             {
                 s3?.Dialect = s3.Dialect with { MatchesMissing = true };
                 replaces = s3 is not null;
-                await TryDeleteAsync(store, missing, cancellation).ConfigureAwait(false);
+                await TryDeleteAsync(missing).ConfigureAwait(false);
             }
 
             found = new StoreProtections(creates, replaces, ChecksUploads: verifies || tagIsMd5, listed);
         }
         finally
         {
-            deletes = await TryDeleteAsync(store, name, cancellation).ConfigureAwait(false);
+            deletes = await TryDeleteAsync(name).ConfigureAwait(false);
         }
 
         return found with { DeniesDeletes = !deletes };
     }
 
     /// <summary>A policy may demand the condition, and a server may not know it. Returns the one that was accepted.</summary>
-    private static async Task<(PutResult, PutCondition)> CreateAsync(
-        IProbedStore store, string name, ObjectContent content, CancellationToken cancellation)
+    private async Task<(PutResult, PutCondition)> CreateAsync(string name, ObjectContent content)
     {
         try
         {
@@ -92,8 +115,7 @@ internal static class StoreProbe
         }
     }
 
-    private static async Task<bool> RefusesWrongDigestAsync(
-        IProbedStore store, string name, PutCondition condition, CancellationToken cancellation)
+    private async Task<bool> RefusesWrongDigestAsync(string name, PutCondition condition)
     {
         try
         {
@@ -111,23 +133,23 @@ internal static class StoreProbe
         }
         finally
         {
-            await TryDeleteAsync(store, name, cancellation).ConfigureAwait(false);
+            await TryDeleteAsync(name).ConfigureAwait(false);
         }
 
         return false;
     }
 
     /// <summary>The server must reject a wrong tag and accept the right one, quoted or else unquoted.</summary>
-    private static async Task<bool> ReplacesAsync(IProbedStore store, string name, CancellationToken cancellation)
+    private async Task<bool> ReplacesAsync(string name)
     {
         foreach (var bare in new[] { false, true })
         {
             if (store is S3ObjectStore s3)
                 s3.Dialect = s3.Dialect with { BareTags = bare };
-            if (await TryPutAsync(store, name, PutCondition.IfTag(store.UnusedTag), cancellation).ConfigureAwait(false) != false
+            if (await TryPutAsync(name, PutCondition.IfTag(store.UnusedTag)).ConfigureAwait(false) != false
                 || await store.FindAsync(name, cancellation).ConfigureAwait(false) is not { Tag: { } tag })
                 return false;
-            if (await TryPutAsync(store, name, PutCondition.IfTag(tag), cancellation).ConfigureAwait(false) == true)
+            if (await TryPutAsync(name, PutCondition.IfTag(tag)).ConfigureAwait(false) == true)
                 return true;
         }
 
@@ -135,7 +157,7 @@ internal static class StoreProbe
     }
 
     /// <summary>Returns whether the object was written, or null if the server does not support or allow such a put.</summary>
-    private static async Task<bool?> TryPutAsync(IProbedStore store, string name, PutCondition condition, CancellationToken cancellation)
+    private async Task<bool?> TryPutAsync(string name, PutCondition condition)
     {
         try
         {
@@ -144,13 +166,12 @@ internal static class StoreProbe
         catch (ObjectStoreException error) when (
             error.Problem is ObjectStoreProblem.Unsupported or ObjectStoreProblem.Invalid or ObjectStoreProblem.Denied)
         {
+            _wasDenied |= error.Problem is ObjectStoreProblem.Denied;
             return null;
         }
     }
 
-    private static ObjectContent RandomContent() => ObjectContent.FromBytes(RandomNumberGenerator.GetBytes(32));
-
-    private static async Task<bool> TryDeleteAsync(IProbedStore store, string name, CancellationToken cancellation)
+    private async Task<bool> TryDeleteAsync(string name)
     {
         try
         {
@@ -159,6 +180,7 @@ internal static class StoreProbe
         }
         catch (ObjectStoreException error) when (error.Problem is ObjectStoreProblem.Denied)
         {
+            _wasDenied = true;
             return false;
         }
     }

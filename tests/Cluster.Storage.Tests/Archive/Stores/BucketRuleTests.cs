@@ -56,6 +56,32 @@ public sealed class BucketRuleTests
     }
 
     [Theory]
+    [InlineData("If-None-Match")]
+    [InlineData("If-Match")]
+    [InlineData("DELETE")]
+    public async Task A_denial_that_passes_during_the_probe_costs_no_protection(string denied)
+    {
+        // The first delete of a probe is that of an object which was refused.
+        var (seen, at) = (0, denied == "DELETE" ? 2 : 1);
+        using var server = new S3Imitation(new S3Vendor())
+        {
+            Denies = request => (request.Headers[denied] is not null || request.HttpMethod == denied) && ++seen == at,
+        };
+        await using var store = await S3VendorTests.OpenAsync(server.Options);
+        Assert.True(seen >= at);
+        Assert.Equal(StoreProtections.All, store.Protections);
+    }
+
+    [Fact]
+    public async Task A_denial_of_everything_that_begins_during_the_probe_fails_the_probe()
+    {
+        var denies = false;
+        using var server = new S3Imitation(new S3Vendor()) { Denies = request => denies |= request.Headers["If-Match"] is not null };
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => S3VendorTests.OpenAsync(server.Options));
+        Assert.Equal(ObjectStoreProblem.Denied, error.Problem);
+    }
+
+    [Theory]
     [InlineData("17", 17)]
     [InlineData("86400", 60)]
     public async Task A_retry_waits_as_long_as_the_server_asks_up_to_the_timeout(string header, int seconds)

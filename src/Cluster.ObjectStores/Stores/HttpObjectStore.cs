@@ -184,7 +184,7 @@ internal abstract class HttpObjectStore : IProbedStore
     {
         var (problem, reason) = Classify(error);
         var isBucketMissing = problem == ObjectStoreProblem.NotFound && operation is "list" or "put";
-        return new ObjectStoreException(isBucketMissing ? ObjectStoreProblem.Invalid : problem, operation, name, reason);
+        return RetryPolicy.Translated(error, new(isBucketMissing ? ObjectStoreProblem.Invalid : problem, operation, name, reason));
     }
 
     protected sealed record Body(Stream Content, long Length, string Tag, bool IsPartial, IDisposable Response);

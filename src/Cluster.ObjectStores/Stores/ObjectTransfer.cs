@@ -42,44 +42,42 @@ public static class ObjectTransfer
         string? tag = null;
         try
         {
-            for (var attempt = 1; ; attempt++)
-            {
-                var before = copied;
-                try
-                {
-                    var download = await store.OpenAsync(name, copied, cancellation).ConfigureAwait(false);
-                    await using (download.ConfigureAwait(false))
-                    {
-                        if (copied > 0 && download.Tag != tag)
-                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name, "it was replaced during the download");
-                        tag = download.Tag;
-                        if (copied + download.Length > bytesMax)
-                            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name,
-                                $"it has {copied + download.Length} bytes; the limit is {bytesMax}");
-                        while (true)
-                        {
-                            var count = await PartAsync(download.Content, buffer, name, policy, cancellation).ConfigureAwait(false);
-                            if (count == 0)
-                                return copied;
-                            hash?.AppendData(buffer, 0, count);
-                            if (target is not null)
-                                await target.WriteAsync(buffer.AsMemory(0, count), cancellation).ConfigureAwait(false);
-                            copied += count;
-                        }
-                    }
-                }
-                catch (ObjectStoreException error) when (error.IsTransient && (attempt < policy.Attempts || copied > before))
-                {
-                    // An attempt that made progress does not count as failed.
-                    if (copied > before)
-                        attempt = 1;
-                    await Task.Delay(policy.DelayAfter(attempt), policy.Time, cancellation).ConfigureAwait(false);
-                }
-            }
+            while (!await policy.RunAsync(_ => ContinueAsync(copied), cancellation).ConfigureAwait(false))
+                await Task.Delay(policy.DelayAfter(1), policy.Time, cancellation).ConfigureAwait(false);
+            return copied;
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(buffer);
+        }
+
+        // False after an interruption that followed progress, which does not count as a failed attempt.
+        async Task<bool> ContinueAsync(long from)
+        {
+            var download = await store.OpenAsync(name, from, cancellation).ConfigureAwait(false);
+            await using var closing = download.ConfigureAwait(false);
+            if (from > 0 && download.Tag != tag)
+                throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name, "it was replaced during the download");
+            tag = download.Tag;
+            if (from + download.Length > bytesMax)
+                throw new ObjectStoreException(ObjectStoreProblem.Invalid, "read", name,
+                    $"it has {from + download.Length} bytes; the limit is {bytesMax}");
+            try
+            {
+                while (await PartAsync(download.Content, buffer, name, policy, cancellation).ConfigureAwait(false) is > 0 and var count)
+                {
+                    hash?.AppendData(buffer, 0, count);
+                    if (target is not null)
+                        await target.WriteAsync(buffer.AsMemory(0, count), cancellation).ConfigureAwait(false);
+                    copied += count;
+                }
+
+                return true;
+            }
+            catch (ObjectStoreException error) when (error.IsTransient && copied > from)
+            {
+                return false;
+            }
         }
     }
 

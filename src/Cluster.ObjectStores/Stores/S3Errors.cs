@@ -62,7 +62,10 @@ internal static class S3Errors
             AmazonClientException => (ObjectStoreProblem.Denied, error.Message),
             _ => (ObjectStoreProblem.Invalid, error.Message),
         };
-        return new ObjectStoreException(problem, operation, name, reason, error);
+
+        // An upload that is gone starts again with other requests.
+        var translated = new ObjectStoreException(problem, operation, name, reason, error);
+        return IsUploadGone(error) ? translated : RetryPolicy.Translated(error, translated);
     }
 
     /// <summary>The error that a service for credentials has sent. The SDK wraps those of some sources.</summary>

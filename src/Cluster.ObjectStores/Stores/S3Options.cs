@@ -38,6 +38,6 @@ public sealed record S3Options
     /// <summary>Lifts the rules of <see cref="ObjectName"/>, for keys that are made from the names of users' files.</summary>
     internal bool AllowsAnyName { get; init; }
 
-    /// <summary>Applies to individual parts. <see cref="RetryingObjectStore"/> retries the whole object.</summary>
+    /// <summary>Applies to parts and throttled requests. <see cref="RetryingObjectStore"/> retries the others.</summary>
     public RetryPolicy Retries { get; init; } = new();
 }

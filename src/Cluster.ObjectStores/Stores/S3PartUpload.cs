@@ -146,7 +146,7 @@ internal sealed class S3PartUpload(
 
     private Task<T> RetryAsync<T>(Func<Task<T>> step) => options.Retries.RunAsync(_ => step(), IsTransient, cancellation);
 
-    private bool IsTransient(Exception error) => !S3Errors.IsBusy(error) && !S3Errors.IsUploadGone(error)
+    private bool IsTransient(Exception error) => !S3Errors.IsUploadGone(error)
         && (error as ObjectStoreException ?? S3Errors.Translate("put", name, error)).IsTransient;
 
     /// <summary>Discards the uploaded parts. If that fails, they use space until a lifecycle rule removes them.</summary>

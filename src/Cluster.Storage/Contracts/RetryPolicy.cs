@@ -1,9 +1,14 @@
 namespace Cluster.Storage.Archive.Stores;
 
-/// <summary>Retry counts, delays and timeouts for transient errors.</summary>
+/// <summary>
+/// Retry counts, delays and timeouts for transient errors. A request has one count of attempts, however many layers surround it: once the
+/// layer that repeats it has given up, no other repeats it.
+/// </summary>
 public sealed record RetryPolicy
 {
     private const int BusyAttempts = 5;
+    private const int GivenUp = int.MaxValue;
+    private const string AttemptsKey = "Cluster.Attempts";
 
     public int Attempts { get; init; } = 5;
 
@@ -25,6 +30,13 @@ public sealed record RetryPolicy
 
     internal TimeSpan SlowestUpload(long bytes) => TimeSpan.FromSeconds(Math.Min((double)bytes / UploadBytesPerSecondMin, 30 * 86_400));
 
+    /// <summary>Returns the error that replaces <paramref name="cause"/>, with its count of attempts.</summary>
+    internal static ObjectStoreException Translated(Exception cause, ObjectStoreException error)
+    {
+        error.Data[AttemptsKey] = cause.Data[AttemptsKey];
+        return error;
+    }
+
     /// <summary>Repeats a step, which gets the number of its attempt, after a transient <see cref="ObjectStoreException"/>.</summary>
     internal Task<T> RunAsync<T>(Func<int, Task<T>> step, CancellationToken cancellation) =>
         RunAsync(step, static error => error is ObjectStoreException { IsTransient: true }, cancellation);
@@ -34,7 +46,7 @@ public sealed record RetryPolicy
 
     /// <summary>A throttled request has had no effect, so it is repeated even if <see cref="Attempts"/> allows no retry.</summary>
     internal Task<T> WhileBusyAsync<T>(Func<Task<T>> send, Func<Exception, bool> isBusy, CancellationToken cancellation) =>
-        RepeatAsync(_ => send(), isBusy, BusyAttempts, BusyDelayAfter, cancellation);
+        RepeatAsync(_ => send(), isBusy, Math.Max(Attempts, BusyAttempts), BusyDelayAfter, cancellation);
 
     internal TimeSpan DelayAfter(int attempt)
     {
@@ -47,16 +59,25 @@ public sealed record RetryPolicy
     private async Task<T> RepeatAsync<T>(
         Func<int, Task<T>> step, Func<Exception, bool> mayHelp, int attempts, Func<int, TimeSpan> delay, CancellationToken cancellation)
     {
-        for (var attempt = 1; ; attempt++)
+        for (var (round, made) = (1, 0L); ; round++)
         {
             try
             {
-                return await step(attempt).ConfigureAwait(false);
+                return await step(round).ConfigureAwait(false);
             }
-            catch (Exception error) when (attempt < attempts && mayHelp(error))
+            catch (Exception error) when (error is not OperationCanceledException || !cancellation.IsCancellationRequested)
             {
-                await Task.Delay(delay(attempt), Time, cancellation).ConfigureAwait(false);
+                made += error.Data[AttemptsKey] as int? ?? 1;
+                var helps = mayHelp(error);
+                if (!helps || made >= attempts)
+                {
+                    if (round > 1)
+                        error.Data[AttemptsKey] = helps ? GivenUp : (int)Math.Min(made, GivenUp);
+                    throw;
+                }
             }
+
+            await Task.Delay(delay(round), Time, cancellation).ConfigureAwait(false);
         }
     }
 }

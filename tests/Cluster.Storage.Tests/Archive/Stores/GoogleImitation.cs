@@ -31,6 +31,9 @@ internal sealed class GoogleImitation : IDisposable
     /// <summary>The third request is throttled, and each resumable upload fails after its first MiB.</summary>
     public bool IsOverloaded { get; init; }
 
+    /// <summary>The status with which a request fails, or null.</summary>
+    public Func<HttpListenerRequest, int?> Fails { get; set; } = static _ => null;
+
     public string? LastAuthorization { get; private set; }
 
     public string Url(string path = "") => $"gs://bucket/{path}?endpoint={_endpoint}";
@@ -74,6 +77,8 @@ internal sealed class GoogleImitation : IDisposable
     {
         var query = request.QueryString;
         LastAuthorization = request.Headers["Authorization"];
+        if (Fails(request) is { } status)
+            return Error(status, "it fails");
         if (IsOverloaded && ++_requests == 3)
             return Error(429, "too many requests");
         if (request.RawUrl!.Split('?')[0].Split("/storage/v1/b/bucket/o") is not [_, var path])

@@ -46,6 +46,9 @@ internal sealed class S3Imitation : IDisposable
     /// <summary>The bucket's policy. It sees each request.</summary>
     public Func<HttpListenerRequest, bool> Denies { get; init; } = static _ => false;
 
+    /// <summary>The status with which a request fails, or null.</summary>
+    public Func<HttpListenerRequest, int?> Fails { get; set; } = static _ => null;
+
     /// <summary>The next request gets 503 with this Retry-After.</summary>
     public string? RetryAfter { get; set; }
 
@@ -99,6 +102,8 @@ internal sealed class S3Imitation : IDisposable
             return Error(400, "AuthorizationHeaderMalformed");
         if (RetryAfter is not null)
             return Error(503, "ServiceUnavailable");
+        if (Fails(request) is { } status)
+            return Error(status, $"{(HttpStatusCode)status}");
         if (Denies(request))
             return Error(403, "AccessDenied");
         if (_vendor.RefusesChecksums && request.Headers.AllKeys.Any(static key => key!.Contains("-checksum-", StringComparison.Ordinal)))

@@ -1,23 +1,24 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using System.Text;
-using System.Text.Json.Nodes;
+using Google;
+using Google.Apis.Http;
+using Google.Apis.Storage.v1;
+using Google.Apis.Upload;
+using GoogleObject = Google.Apis.Storage.v1.Data.Object;
 
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
-/// Stores objects through the JSON API of Google Cloud Storage, with generations as tags. The server publishes an object when its last byte
+/// Stores objects through Google's client for Cloud Storage, with generations as tags. The server publishes an object when its last byte
 /// has arrived, its MD5 matches and its condition holds (IObjectStore.O1). A crash leaves an upload session, which expires in a week.
 /// </summary>
 internal sealed class GoogleCloudStore : HttpObjectStore
 {
     private const string ContentType = "application/octet-stream";
-    private const HttpStatusCode Incomplete = HttpStatusCode.PermanentRedirect;
 
     private readonly string _server;
-    private readonly string _objects;
-    private readonly GoogleTokens? _tokens;
+    private readonly StorageService _service;
 
     public GoogleCloudStore(StoreLocation location) : base(location, static query => query == "?alt=media")
     {
@@ -27,51 +28,83 @@ internal sealed class GoogleCloudStore : HttpObjectStore
         var server = emulator is null
             ? location.Endpoint ?? new Uri("https://storage.googleapis.com")
             : StoreUrl.ParseEndpoint(emulator.Contains("://", StringComparison.Ordinal) ? emulator : $"http://{emulator}");
-        (_server, _objects) = (server.AbsoluteUri.TrimEnd('/'), $"storage/v1/b/{Uri.EscapeDataString(location.Bucket)}/o");
+        _server = server.AbsoluteUri.TrimEnd('/');
 
         // The machine's own credentials go neither to an emulator nor over plain HTTP.
-        if (location.Parameters.TryGetValue("credentials", out var file) || (emulator is null && server.Scheme == "https"))
-            _tokens = new GoogleTokens(file ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS"), location);
+        var tokens = location.Parameters.TryGetValue("credentials", out var file) || (emulator is null && server.Scheme == "https")
+            ? new GoogleTokens(file ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS"), location)
+            : null;
+        _service = new StorageService(new()
+        {
+            BaseUri = $"{_server}/storage/v1/", GZipEnabled = false, MaxUrlLength = 0,
+            HttpClientFactory = new Connection(location, _server, tokens) { InnerHandler = Handler },
+        });
     }
 
     public override string Address => $"bucket {Location.Bucket} at {_server}";
 
     public override string UnusedTag => "1";
 
-    protected override async Task<string?> PutWholeAsync(
-        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation)
-    {
-        using var response = await SendAsync(HttpMethod.Post, UploadUrl("multipart", name, condition), cancellation,
-            request => request.Content = new MultipartContent("related") { Describe(name, content, md5), BytesFrom(content, 0) })
-            .ConfigureAwait(false);
-        return await PublishedAsync(response, condition).ConfigureAwait(false);
-    }
+    protected override Task<string?> PutWholeAsync(
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) =>
+        UploadAsync(name, content, md5, condition, cancellation);
 
     protected override async Task<string?> PutLargeAsync(
         string name, ObjectContent content, PutCondition condition, CancellationToken cancellation)
     {
         var md5 = await WorkerPool.Shared.RunAsync(() => content.CheckedMd5(name), cancellation).ConfigureAwait(false);
-        using var started = await SendAsync(HttpMethod.Post, UploadUrl("resumable", name, condition), cancellation,
-            request => request.Content = Describe(name, content, md5)).ConfigureAwait(false);
-        if (!started.IsSuccessStatusCode)
-            return await PublishedAsync(started, condition).ConfigureAwait(false);
-
-        // Only the query is taken, so that the token goes to no other server.
-        var session = $"upload/{_objects}{started.Headers.Location?.Query ?? throw new IOException("the response names no upload")}";
-        return await RetryAsync(async attempt =>
-        {
-            using var response = await ContinueAsync(session, content, isResumed: attempt > 1, cancellation).ConfigureAwait(false);
-            return response.StatusCode is Incomplete or HttpStatusCode.NotFound or HttpStatusCode.Gone
-                ? throw new IOException($"the upload was not completed ({(int)response.StatusCode})")
-                : await PublishedAsync(response, condition).ConfigureAwait(false);
-        }, cancellation).ConfigureAwait(false);
+        return await UploadAsync(name, content, md5, condition, cancellation).ConfigureAwait(false);
     }
 
-    protected override async Task<Body?> GetAsync(string name, long offset, long? count, CancellationToken cancellation)
+    protected override Task<Body?> GetAsync(string name, long offset, long? count, CancellationToken cancellation) =>
+        SendAsync(() => GetOnceAsync(name, offset, count, cancellation), cancellation);
+
+    protected override async Task<StoredObject> HeadAsync(string name, CancellationToken cancellation)
     {
-        var range = offset > 0 || count is not null ? new RangeHeaderValue(offset, offset + count - 1) : null;
-        var response = await SendAsync(
-            HttpMethod.Get, $"download/{UrlOf(name)}?alt=media", cancellation, request => request.Headers.Range = range)
+        var found = await SendAsync(() => _service.Objects.Get(Location.Bucket, name).ExecuteAsync(cancellation), cancellation)
+            .ConfigureAwait(false);
+        return new StoredObject(name, SizeOf(found), $"{found.Generation}") { Metadata = found.Metadata?.AsReadOnly() };
+    }
+
+    protected override async Task<(List<StoredObject> Items, string? Next)> ListPageAsync(
+        string prefix, string? from, string? token, CancellationToken cancellation)
+    {
+        var list = _service.Objects.List(Location.Bucket);
+        (list.Prefix, list.StartOffset, list.PageToken, list.Fields) = (prefix, from, token, "items(name,size,timeCreated),nextPageToken");
+        var page = await SendAsync(() => list.ExecuteAsync(cancellation), cancellation).ConfigureAwait(false)
+            ?? throw new IOException("the response is empty");
+        var items = page.Items?.Select(item => new StoredObject(item.Name, SizeOf(item), null) { Modified = TimeOf(item.TimeCreatedRaw) });
+        return ([.. items ?? []], page.NextPageToken);
+    }
+
+    protected override Task RemoveAsync(string name, CancellationToken cancellation) =>
+        SendAsync(() => _service.Objects.Delete(Location.Bucket, name).ExecuteAsync(cancellation), cancellation);
+
+    /// <summary>The client's own message may quote a whole response.</summary>
+    protected override (ObjectStoreProblem Problem, string Reason) Classify(Exception error) => error switch
+    {
+        GoogleApiException { HttpStatusCode: 0 } => (ObjectStoreProblem.Unavailable, "the response cannot be parsed"),
+        GoogleApiException { HttpStatusCode: var status } refusal when (refusal.Error?.Message ?? $"{status}") is var text => (
+            status == HttpStatusCode.BadRequest && text.Contains("MD5", StringComparison.Ordinal)
+                ? ObjectStoreProblem.Mismatch
+                : ObjectStoreException.ProblemOf((int)status),
+            $"{text} ({(int)status})"),
+        _ => base.Classify(error),
+    };
+
+    private static long SizeOf(GoogleObject? item) => (long?)item?.Size ?? throw new IOException("the response lacks the object's size");
+
+    /// <summary>The client's parser refuses the zones that emulators write.</summary>
+    private static DateTimeOffset? TimeOf(string? text) => text is null ? null : DateTimeOffset.Parse(text, CultureInfo.InvariantCulture);
+
+    /// <summary>The client's own download writes to a stream, and callers need one to read from.</summary>
+    private async Task<Body?> GetOnceAsync(string name, long offset, long? count, CancellationToken cancellation)
+    {
+        var get = _service.Objects.Get(Location.Bucket, name);
+        get.Alt = ObjectsResource.GetRequest.AltEnum.Media;
+        using var request = get.CreateRequest();
+        request.Headers.Range = offset > 0 || count is not null ? new RangeHeaderValue(offset, offset + count - 1) : null;
+        var response = await _service.HttpClient.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation)
             .ConfigureAwait(false);
         if (response is { IsSuccessStatusCode: true, Content.Headers.ContentLength: { } length }
             && response.Headers.NonValidated.TryGetValues("x-goog-generation", out var generation))
@@ -82,140 +115,81 @@ internal sealed class GoogleCloudStore : HttpObjectStore
 
         using (response)
         {
-            if (response.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
-                return null;
-            await CheckAsync(response).ConfigureAwait(false);
-            throw new IOException("the response lacks the object's length or generation");
+            if (response.IsSuccessStatusCode)
+                throw new IOException("the response lacks the object's length or generation");
+            return response.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable ? null : throw new GoogleApiException(_service.Name)
+            {
+                HttpStatusCode = response.StatusCode, Error = await _service.DeserializeError(response).ConfigureAwait(false),
+            };
         }
     }
 
-    protected override async Task<StoredObject> HeadAsync(string name, CancellationToken cancellation)
+    private async Task<string?> UploadAsync(
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation)
     {
-        using var response = await SendAsync(HttpMethod.Get, UrlOf(name), cancellation).ConfigureAwait(false);
-        var found = await ReadAsync(response).ConfigureAwait(false);
-        return new StoredObject(name, SizeOf(found), $"{found["generation"]}")
+        using var body = content.Open();
+        var described = new GoogleObject
         {
-            Metadata = found["metadata"]?.AsObject().ToDictionary(pair => pair.Key, pair => $"{pair.Value}"),
+            Name = name, ContentType = ContentType, Md5Hash = Convert.ToBase64String(md5), Metadata = content.Metadata.ToDictionary(),
         };
-    }
-
-    protected override async Task<(List<StoredObject> Items, string? Next)> ListPageAsync(
-        string prefix, string? from, string? token, CancellationToken cancellation)
-    {
-        var url = $"{_objects}?fields=items(name,size,timeCreated),nextPageToken"
-            + Parameter("prefix", prefix) + Parameter("startOffset", from) + Parameter("pageToken", token);
-        using var response = await SendAsync(HttpMethod.Get, url, cancellation).ConfigureAwait(false);
-        var page = await ReadAsync(response).ConfigureAwait(false);
-        var items = (page["items"]?.AsArray() ?? []).Select(item =>
-            new StoredObject($"{item!["name"]}", SizeOf(item), null) { Modified = (DateTimeOffset?)item["timeCreated"] });
-        return ([.. items], (string?)page["nextPageToken"]);
-    }
-
-    protected override async Task RemoveAsync(string name, CancellationToken cancellation)
-    {
-        using var response = await SendAsync(HttpMethod.Delete, UrlOf(name), cancellation).ConfigureAwait(false);
-        await CheckAsync(response).ConfigureAwait(false);
-    }
-
-    protected override (ObjectStoreProblem Problem, string Reason) Classify(Exception error) =>
-        error is HttpRequestException { StatusCode: HttpStatusCode.BadRequest } && error.Message.Contains("MD5", StringComparison.Ordinal)
-            ? (ObjectStoreProblem.Mismatch, error.Message)
-            : base.Classify(error);
-
-    private static long SizeOf(JsonNode item) => long.Parse($"{item["size"]}", CultureInfo.InvariantCulture);
-
-    private static string Parameter(string name, string? value) => value is null or "" ? "" : $"&{name}={Uri.EscapeDataString(value)}";
-
-    private static StringContent Describe(string name, ObjectContent content, byte[] md5) => new(new JsonObject
-    {
-        ["name"] = name,
-        ["contentType"] = ContentType,
-        ["md5Hash"] = Convert.ToBase64String(md5),
-        ["metadata"] = new JsonObject(content.Metadata.Select(pair => KeyValuePair.Create(pair.Key, (JsonNode?)pair.Value))),
-    }.ToJsonString(), Encoding.UTF8, "application/json");
-
-    private static StreamContent BytesFrom(ObjectContent content, long offset)
-    {
-        var body = content.Open();
-        body.Position = offset;
-        return new StreamContent(body) { Headers = { ContentType = new(ContentType) } };
-    }
-
-    private static async Task<string?> PublishedAsync(HttpResponseMessage response, PutCondition condition) =>
-        response.StatusCode == HttpStatusCode.PreconditionFailed && condition != PutCondition.None
-            ? null
-            : $"{(await ReadAsync(response).ConfigureAwait(false))["generation"]}";
-
-    private static async Task<JsonNode> ReadAsync(HttpResponseMessage response)
-    {
-        await CheckAsync(response).ConfigureAwait(false);
-        return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false))
-            ?? throw new IOException("the response is empty");
-    }
-
-    private static async Task CheckAsync(HttpResponseMessage response)
-    {
-        if (response.IsSuccessStatusCode)
-            return;
-        var text = await response.Content.ReadAsStringAsync().ConfigureAwait(false);
-        var message = text is ['{', ..] ? (JsonNode.Parse(text)!["error"] as JsonObject)?["message"]?.ToString() : null;
-        throw new HttpRequestException($"{message ?? response.ReasonPhrase} ({(int)response.StatusCode})", null, response.StatusCode);
-    }
-
-    private string UrlOf(string name) => $"{_objects}/{Uri.EscapeDataString(name)}";
-
-    private string UploadUrl(string type, string name, PutCondition condition) => $"upload/{_objects}?uploadType={type}"
-        + Parameter("name", name) + Parameter("ifGenerationMatch", condition.IsCreate ? "0" : condition.Tag);
-
-    /// <summary>After a failure it asks how much has arrived. A session that has ended answers with its outcome instead.</summary>
-    private async Task<HttpResponseMessage> ContinueAsync(
-        string session, ObjectContent content, bool isResumed, CancellationToken cancellation)
-    {
+        var upload = _service.Objects.Insert(described, Location.Bucket, body, ContentType);
+        (upload.Name, upload.ChunkSize) = (name, WholeBytesMax);
+        upload.IfGenerationMatch = condition.IsCreate ? 0 : condition.Tag is { } tag ? long.Parse(tag, CultureInfo.InvariantCulture) : null;
         long arrived = 0;
-        if (isResumed)
+
+        // The client would send a chunk for ever if the server kept none of it.
+        upload.ProgressChanged += progress => arrived = progress.Status != UploadStatus.Uploading ? arrived
+            : progress.BytesSent > arrived ? progress.BytesSent
+            : throw new IOException("the upload makes no progress");
+        try
         {
-            var status = await SendAsync(HttpMethod.Put, session, cancellation,
-                request => request.Content = new ByteArrayContent([]) { Headers = { ContentRange = new(content.Length) } })
-                .ConfigureAwait(false);
-            if (status.Headers.NonValidated.TryGetValues("Range", out var range))
-                arrived = RangeHeaderValue.Parse(range.ToString()).Ranges.Single().To + 1 ?? 0;
-            if (status.StatusCode != Incomplete || arrived >= content.Length)
-                return status;
-            status.Dispose();
+            while (!await (content.Length > WholeBytesMax ? RetryAsync(_ => ContinueAsync(), cancellation) : ContinueAsync())
+                .ConfigureAwait(false))
+                await Task.Delay(Location.Retries.DelayAfter(1), Location.Retries.Time, cancellation).ConfigureAwait(false);
+            return $"{upload.ResponseBody?.Generation}";
+        }
+        catch (GoogleApiException error) when (error.HttpStatusCode == HttpStatusCode.PreconditionFailed && condition != PutCondition.None)
+        {
+            return null;
         }
 
-        return await SendAsync(HttpMethod.Put, session, cancellation, request =>
+        // After a failure the client asks how much has arrived. False: a chunk has, so the failure of the next one starts a new count.
+        Task<bool> ContinueAsync() => SendAsync(async () =>
         {
-            request.Content = BytesFrom(content, arrived);
-            request.Content.Headers.ContentRange = new(arrived, content.Length - 1, content.Length);
-        }).ConfigureAwait(false);
+            var before = arrived;
+            var progress = await upload.ResumeAsync(cancellation).ConfigureAwait(false);
+            if (progress.Exception is { } error && arrived > before && Classify(error).Problem == ObjectStoreProblem.Unavailable)
+                return false;
+            progress.ThrowOnFailure();
+            return true;
+        }, cancellation);
     }
 
     /// <summary>Repeats a throttled request, which has had no effect. Google allows one write a second to a name.</summary>
-    private Task<HttpResponseMessage> SendAsync(
-        HttpMethod method, string url, CancellationToken cancellation, Action<HttpRequestMessage>? complete = null) =>
-        Location.Retries.WhileBusyAsync(
-            () => SendOnceAsync(method, url, complete, cancellation),
-            static error => error is HttpRequestException { StatusCode: HttpStatusCode.TooManyRequests },
-            cancellation);
+    private Task<T> SendAsync<T>(Func<Task<T>> send, CancellationToken cancellation) => Location.Retries.WhileBusyAsync(
+        send, static error => error is GoogleApiException { HttpStatusCode: HttpStatusCode.TooManyRequests }, cancellation);
 
-    private async Task<HttpResponseMessage> SendOnceAsync(
-        HttpMethod method, string url, Action<HttpRequestMessage>? complete, CancellationToken cancellation)
+    /// <summary>Sends each of the client's requests once, and only to the store's server.</summary>
+    private sealed class Connection(StoreLocation location, string server, GoogleTokens? tokens)
+        : DelegatingHandler, Google.Apis.Http.IHttpClientFactory
     {
-        using var request = new HttpRequestMessage(method, $"{_server}/{url}");
-        if (_tokens?.GetAsync(cancellation).WaitAsync(Location.Retries.AttemptTimeout, Location.Retries.Time, cancellation) is { } token)
-            request.Headers.Authorization = new("Bearer", await token.ConfigureAwait(false));
-        complete?.Invoke(request);
+        public ConfigurableHttpClient CreateHttpClient(CreateHttpClientArgs args) =>
+            new(new ConfigurableMessageHandler(this) { NumTries = 1, FollowRedirect = false }) { Timeout = Timeout.InfiniteTimeSpan };
 
-        // The handler replaces the request's content, so the request would not dispose this.
-        using var content = request.Content;
-        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
-        if (response.StatusCode == HttpStatusCode.TooManyRequests)
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            using (response)
-                await CheckAsync(response).ConfigureAwait(false);
+            // For an upload the client drops the endpoint's path, and then goes wherever the server says.
+            if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Put)
+                request.RequestUri = new(
+                    $"{server}/upload/storage/v1/b/{Uri.EscapeDataString(location.Bucket)}/o{request.RequestUri!.Query}");
+            var retries = location.Retries;
+            if (tokens?.GetAsync(cancellationToken).WaitAsync(retries.AttemptTimeout, retries.Time, cancellationToken) is { } token)
+                request.Headers.Authorization = new("Bearer", await token.ConfigureAwait(false));
+            var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            if (request.Method != HttpMethod.Put || response.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Gone))
+                return response;
+            response.Dispose();
+            throw new ObjectStoreException(ObjectStoreProblem.Unavailable, "put", location.ToString(), "the server has dropped the upload");
         }
-
-        return response;
     }
 }

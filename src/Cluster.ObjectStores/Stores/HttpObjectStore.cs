@@ -14,7 +14,8 @@ internal abstract class HttpObjectStore : IProbedStore
     {
         (Location, _meter) = (location, new UploadMeter(location.Retries.Time));
         var transport = (location.Transport ?? StoreLocation.DefaultTransport)();
-        Http = new HttpClient(new StoreHttpHandler(transport, location.Retries, _meter, isDownload)) { Timeout = Timeout.InfiniteTimeSpan };
+        Handler = new StoreHttpHandler(transport, location.Retries, _meter, isDownload);
+        Http = new HttpClient(Handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     public abstract string Address { get; }
@@ -28,6 +29,8 @@ internal abstract class HttpObjectStore : IProbedStore
     public long? UploadBytesPerSecond => _meter.BytesPerSecond;
 
     protected StoreLocation Location { get; }
+
+    protected HttpMessageHandler Handler { get; }
 
     protected HttpClient Http { get; }
 

@@ -28,13 +28,21 @@ internal sealed class GoogleImitation : IDisposable
 
     public bool IgnoresConditions { get; init; }
 
-    /// <summary>The third request is throttled, and each resumable upload fails after its first MiB.</summary>
+    /// <summary>The third request is throttled, and each large upload fails after its first MiB.</summary>
     public bool IsOverloaded { get; init; }
 
     /// <summary>The status with which a request fails, or null.</summary>
     public Func<HttpListenerRequest, int?> Fails { get; set; } = static _ => null;
 
+    /// <summary>The body of such a failure. Null: JSON.</summary>
+    public string? FailureText { get; init; }
+
+    /// <summary>The server that it names for the rest of an upload. Null: itself.</summary>
+    public Uri? SessionServer { get; init; }
+
     public string? LastAuthorization { get; private set; }
+
+    public string? LastPath { get; private set; }
 
     public string Url(string path = "") => $"gs://bucket/{path}?endpoint={_endpoint}";
 
@@ -78,9 +86,10 @@ internal sealed class GoogleImitation : IDisposable
         var query = request.QueryString;
         LastAuthorization = request.Headers["Authorization"];
         if (Fails(request) is { } status)
-            return Error(status, "it fails");
+            return FailureText is null ? Error(status, "it fails") : new(status, Encoding.UTF8.GetBytes(FailureText));
         if (IsOverloaded && ++_requests == 3)
             return Error(429, "too many requests");
+        LastPath = request.Url!.AbsolutePath;
         if (request.RawUrl!.Split('?')[0].Split("/storage/v1/b/bucket/o") is not [_, var path])
             return Error(404, "no such bucket");
         if (query["upload_id"] is { } id)
@@ -107,30 +116,27 @@ internal sealed class GoogleImitation : IDisposable
 
     private Answer Begin(HttpListenerRequest request, byte[] body)
     {
-        var match = request.QueryString["ifGenerationMatch"];
-        if (request.QueryString["uploadType"] == "resumable")
-        {
-            var id = $"{_uploads.Count}";
-            _uploads[id] = new(JsonNode.Parse(body)!, match);
-            return new(200, [], ("Location", $"{request.Url!.AbsoluteUri}&upload_id={id}"));
-        }
-
-        var boundary = MediaTypeHeaderValue.Parse(request.ContentType!).Parameters.Single().Value!.Trim('"');
-        var parts = Encoding.Latin1.GetString(body).Split($"\r\n--{boundary}")[..2]
-            .Select(part => Encoding.Latin1.GetBytes(part.Split("\r\n\r\n", 2)[1])).ToList();
-        return Publish(new(JsonNode.Parse(parts[0])!, match), parts[1]);
+        var id = $"{_uploads.Count}";
+        _uploads[id] = new(JsonNode.Parse(body)!, request.QueryString["ifGenerationMatch"]);
+        return new(200, [], ("Location", $"{SessionServer ?? _endpoint}{request.RawUrl![1..]}&upload_id={id}"));
     }
 
     private Answer Continue(Upload upload, ContentRangeHeaderValue range, byte[] body)
     {
-        if (!range.HasRange)
-            return upload.Outcome ?? new(308, [], upload.Arrived is [] ? null : ("Range", $"bytes=0-{upload.Arrived.Length - 1}"));
-        if (range.From != upload.Arrived.Length)
+        if (upload.Outcome is not null)
+            return upload.Outcome;
+        if (range.HasRange && range.From != upload.Arrived.Length)
             return Error(400, "wrong offset");
-        if (!IsOverloaded || range.From > 0)
-            return upload.Outcome = Publish(upload, [.. upload.Arrived, .. body]);
-        upload.Arrived = body[..KeptBytes];
-        return Error(503, "unavailable");
+        if (IsOverloaded && range.From == 0 && range.Length > HttpObjectStore.WholeBytesMax)
+        {
+            upload.Arrived = body[..KeptBytes];
+            return Error(503, "unavailable");
+        }
+
+        upload.Arrived = [.. upload.Arrived, .. body];
+        return upload.Arrived.Length == range.Length
+            ? upload.Outcome = Publish(upload, upload.Arrived)
+            : new(308, [], upload.Arrived is [] ? null : ("Range", $"bytes=0-{upload.Arrived.Length - 1}"));
     }
 
     private Answer Publish(Upload upload, byte[] bytes)

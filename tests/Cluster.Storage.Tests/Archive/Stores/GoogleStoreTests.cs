@@ -29,6 +29,59 @@ public sealed class GoogleStoreTests : HttpStoreTests, IDisposable
     }
 
     [Fact]
+    public async Task An_upload_stays_below_the_endpoint_whichever_server_the_session_names()
+    {
+        using GoogleImitation other = new(), server = new() { SessionServer = StoreAddress.Parse(other.Url()).Location!.Endpoint };
+        await using var store = StoreAddress.Parse(server.Url() + "proxy").OpenForReading(Retries);
+        Assert.True((await store.PutAsync("a/b", ObjectContent.FromBytes([1]), PutCondition.IfAbsent)).Written);
+        Assert.Equal(("/proxy/upload/storage/v1/b/bucket/o", null), (server.LastPath, other.LastPath));
+        Assert.Equal([1], await ObjectTransfer.ReadAsync(store, "a/b", 1, Retries));
+        Assert.Equal("/proxy/storage/v1/b/bucket/o/a%2Fb", server.LastPath);
+    }
+
+    [Theory]
+    [InlineData(503, 2)]
+    [InlineData(410, 9)]
+    public async Task A_large_upload_survives_a_failure_of_each_chunk_and_a_dropped_session(int status, int every)
+    {
+        var (chunks, bytes) = (0, ArchiveSamples.Bytes(new Random(1), (4 * HttpObjectStore.WholeBytesMax) + 1));
+        using var server = new GoogleImitation
+        {
+            Fails = request => request is { HttpMethod: "PUT", ContentLength64: > 0 } && ++chunks % every == 2 % every ? status : null,
+        };
+        await using var store = StoreAddress.Parse(server.Url()).OpenForReading(Retries with { Attempts = 2 });
+        Assert.True((await store.PutAsync("a", ObjectContent.FromBytes(bytes), PutCondition.IfAbsent)).Written);
+        Assert.Equal(status == 503 ? 9 : 7, chunks);
+        Assert.Equal(SHA256.HashData(bytes), await ObjectTransfer.HashAsync(store, "a", Retries));
+    }
+
+    [Theory]
+    [InlineData("PUT", 308, ObjectStoreProblem.Unavailable)]
+    [InlineData("POST", 403, ObjectStoreProblem.Denied)]
+    [InlineData("POST", 404, ObjectStoreProblem.Invalid)]
+    public async Task An_upload_that_the_server_does_not_take_fails(string method, int status, ObjectStoreProblem problem)
+    {
+        using var server = new GoogleImitation { Fails = request => request.HttpMethod == method ? status : null };
+        await using var store = StoreAddress.Parse(server.Url()).OpenForReading(Retries);
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("a", ObjectContent.FromBytes([1]), default));
+        Assert.Equal(problem, error.Problem);
+    }
+
+    [Theory]
+    [InlineData(403, ObjectStoreProblem.Denied)]
+    [InlineData(404, ObjectStoreProblem.NotFound)]
+    [InlineData(502, ObjectStoreProblem.Unavailable)]
+    public async Task A_refusal_that_is_not_JSON_counts_by_its_status(int status, ObjectStoreProblem problem)
+    {
+        using var server = new GoogleImitation { Fails = _ => status, FailureText = "<html>hunter2</html>" };
+        await using var store = StoreAddress.Parse(server.Url()).OpenForReading(Retries);
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.OpenAsync("a"));
+        Assert.Equal(problem, error.Problem);
+        Assert.DoesNotContain("hunter2", error.ToString());
+        Assert.Equal(status == 404 ? ObjectStoreProblem.Invalid : problem, (await ListingFailsAsync(store)).Problem);
+    }
+
+    [Fact]
     public async Task A_key_file_signs_the_requests_and_a_damaged_one_is_not_quoted()
     {
         await using var store = StoreAddress.Parse($"{_server.Url()}&credentials={_keyFile}").OpenForReading(Retries);

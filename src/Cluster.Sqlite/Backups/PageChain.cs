@@ -8,16 +8,19 @@ internal sealed class PageChain : IDisposable
 {
     private const int RequestsMax = 16;
 
+    private readonly BackupFiles _open;
     private readonly LtxFileReader[] _newestFirst;
 
-    public PageChain(IEnumerable<LtxFileInfo> plan, Func<LtxFileInfo, LtxFileReader> open, CancellationToken cancellation)
+    public PageChain(IEnumerable<LtxFileInfo> plan, BackupFiles open, bool mayShare, CancellationToken cancellation)
     {
+        _open = open;
         var files = plan.Reverse().ToList();
         _newestFirst = new LtxFileReader[files.FindIndex(file => file.MinTxId == TxId.First) + 1];
         try
         {
             // Every query starts at page 1.
-            InParallel(_newestFirst.Length, i => Reading(files[i], () => (_newestFirst[i] = open(files[i])).Find(1, cancellation)));
+            InParallel(_newestFirst.Length, i => Reading(
+                files[i], () => (_newestFirst[i] = open.Open(files[i], mayShare, cancellation)).Find(1, cancellation)));
         }
         catch
         {
@@ -28,7 +31,8 @@ internal sealed class PageChain : IDisposable
 
     public LtxHeader Header => _newestFirst[0].Header;
 
-    public long FetchedBytes => _newestFirst.Sum(file => file.FetchedBytes);
+    /// <summary>Oldest first.</summary>
+    public IEnumerable<LtxFileInfo> Files => _newestFirst.Select(reader => reader.File).Reverse();
 
     public byte[] Read(uint number, CancellationToken cancellation)
     {
@@ -44,10 +48,11 @@ internal sealed class PageChain : IDisposable
                 continue;
             }
 
-            byte[] page = [];
-            requests.Add((reader.File, () => page = reader.Read(place.Entry, cancellation)));
+            // A reader's own entries in the cache have no negative ids.
+            byte[]? page = _open.Cache.Find<byte[]>(reader, -number);
+            if (page is null) requests.Add((reader.File, () => page = reader.Read(place.Entry, cancellation)));
             InParallel(requests.Count, i => Reading(requests[i].File, requests[i].Run));
-            return page;
+            return _open.Follows ? _open.Cache.Put(reader, -number, page!, page!.Length) : page!;
         }
 
         throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"no file has page {number} of {Header.Commit}");
@@ -55,7 +60,7 @@ internal sealed class PageChain : IDisposable
 
     public void Dispose()
     {
-        foreach (var file in _newestFirst) file?.Dispose();
+        foreach (var reader in _newestFirst.OfType<LtxFileReader>()) _open.Close(reader);
     }
 
     private static void Reading(LtxFileInfo file, Action read)

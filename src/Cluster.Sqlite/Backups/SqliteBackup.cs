@@ -4,31 +4,28 @@ using Cluster.Storage.Sqlite;
 namespace Cluster.Sqlite;
 
 /// <summary>
-/// One state of a replica as a read-only SQLite database. Queries fetch only the pages that they need, and block while they do.
-/// Any number of connections in this process can use it until it is disposed. All members are thread-safe.
+/// One state of a replica as a read-only SQLite database, or the latest if it follows. Queries fetch only the pages that they need, and
+/// block while they do. Any number of connections in this process can use it until it is disposed. All members are thread-safe.
 /// </summary>
 public sealed class SqliteBackup : IDisposable
 {
-    private readonly BackupPages _pages;
+    private readonly BackupPoll _poll;
     private readonly Guid _id = Guid.NewGuid();
     private readonly CancellationTokenSource _closing = new();
+    private readonly SemaphoreSlim _refreshing = new(1);
+    private readonly Lock _switching = new();
+    private volatile BackupPages _pages;
+    private long _checkedTicks = DateTime.UtcNow.Ticks;
+    private bool _isDisposed;
 
     private SqliteBackup(IReplicaStore store, SqliteBackupOptions options, CancellationToken cancellation)
     {
         BackupVfs.Register();
-        _pages = new BackupPages(store, options, cancellation);
-        try
-        {
-            // SQLite reads this page when it connects, and would report a failure without its cause.
-            if (PageCount > 0) _pages.Read(1, cancellation);
-        }
-        catch
-        {
-            _pages.Dispose();
-            throw;
-        }
-
+        (Files, _poll) = (new BackupFiles(store, options), new BackupPoll(store));
+        var target = new SqliteRestoreOptions { TxId = options.TxId, Timestamp = options.Timestamp, Warning = options.Warning };
+        _pages = new BackupPages(Files, BackupPages.Wait(() => SqliteRestore.PlanAsync(store, target, cancellation)), 1, cancellation);
         BackupVfs.Add(_id, this);
+        if (options.FollowInterval is { Ticks: > 0 } interval) _ = FollowAsync(interval);
     }
 
     /// <summary>For Microsoft.Data.Sqlite and EF Core.</summary>
@@ -37,22 +34,33 @@ public sealed class SqliteBackup : IDisposable
     /// <summary>A URI file name, for <c>sqlite3_open_v2</c> and <c>ATTACH</c>.</summary>
     public string DataSource => BackupVfs.UriOf(_id);
 
+    /// <summary>The state that a new transaction sees.</summary>
     public TxId TxId => _pages.Plan.TxId;
 
     /// <summary>When this state was replicated.</summary>
     public DateTimeOffset Timestamp => _pages.Plan.Timestamp;
+
+    /// <summary>When it last looked at the replica with success, by this machine's clock. If it follows, it has all from before.</summary>
+    public DateTimeOffset CheckedAt => new(Volatile.Read(ref _checkedTicks), TimeSpan.Zero);
+
+    /// <summary>Why the last look for a later state failed. Null after a success.</summary>
+    public Exception? FollowError { get; private set; }
 
     public int PageSize => _pages.Header.PageSize;
 
     public uint PageCount => _pages.Header.Commit;
 
     /// <summary>How many bytes of its files have been read from the store.</summary>
-    public long FetchedBytes => _pages.FetchedBytes;
+    public long FetchedBytes => Files.FetchedBytes;
 
     /// <summary>Why the last failed read of a query failed. SQLite reports only "disk I/O error".</summary>
     public Exception? LastError { get; internal set; }
 
-    internal long CachedBytes => _pages.CachedBytes;
+    internal BackupFiles Files { get; }
+
+    internal long CachedBytes => Files.Cache.Bytes;
+
+    internal CancellationToken Closing => _closing.Token;
 
     /// <summary>Opens a state of a store that the caller disposes after the backup. It never writes to the store.</summary>
     /// <exception cref="SqliteRestoreException">The replica does not have the requested state.</exception>
@@ -60,9 +68,37 @@ public sealed class SqliteBackup : IDisposable
         IReplicaStore store, SqliteBackupOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(store);
-        options ??= new();
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.CacheBytes, SqliteBackupOptions.CacheBytesMin);
+        (options ??= new()).Validate();
         return WorkerPool.Shared.RunAsync(() => new SqliteBackup(store, options, cancellation), cancellation);
+    }
+
+    /// <summary>Returns when new transactions see all that the replica had before the call. After a failure the state stays.</summary>
+    /// <exception cref="InvalidOperationException">It was opened without <see cref="SqliteBackupOptions.FollowInterval"/>.</exception>
+    public async Task RefreshAsync(CancellationToken cancellation = default)
+    {
+        if (!Files.Follows) throw new InvalidOperationException("The backup was opened without a FollowInterval.");
+        using var scope = await SemaphoreScope.EnterAsync(_refreshing, cancellation).ConfigureAwait(false);
+        using var state = Pin();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closing);
+        long began = DateTime.UtcNow.Ticks;
+        try
+        {
+            if (await _poll.NextAsync(state, either.Token).ConfigureAwait(false) is { } plan)
+            {
+                await WorkerPool.Shared.RunAsync(() => Switch(new BackupPages(Files, plan, state.Version + 1, either.Token)), either.Token)
+                    .ConfigureAwait(false);
+                if (plan.TxId < state.Plan.TxId) Files.Options.Warning?.Invoke($"the replica has gone back to TXID {plan.TxId}");
+            }
+
+            Volatile.Write(ref _checkedTicks, began);
+            FollowError = null;
+        }
+        catch (Exception error)
+        {
+            _poll.Forget();
+            if (!either.IsCancellationRequested) FollowError = error;
+            throw;
+        }
     }
 
     /// <summary>A page from 1 to <see cref="PageCount"/>, as a restore would write it.</summary>
@@ -71,16 +107,23 @@ public sealed class SqliteBackup : IDisposable
     {
         ArgumentOutOfRangeException.ThrowIfZero(number);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(number, PageCount);
-        return WorkerPool.Shared.RunAsync(() => _pages.Read(number, cancellation).ToArray(), cancellation);
+        return WorkerPool.Shared.RunAsync(() =>
+        {
+            using var state = Pin();
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(number, state.Header.Commit);
+            return state.Read(number, cancellation).ToArray();
+        }, cancellation);
     }
 
     /// <summary>Reads every page. The result can be compared with <see cref="SqliteReplicator.ComputeChecksumAsync"/>.</summary>
     public Task<SqliteChecksum> ComputeChecksumAsync(CancellationToken cancellation = default) => WorkerPool.Shared.RunAsync(() =>
     {
-        var checksum = SqliteChecksum.Empty(TxId);
-        for (uint number = 1; number <= PageCount; number++)
+        using var state = Pin();
+        var checksum = SqliteChecksum.Empty(state.Plan.TxId);
+        for (uint number = 1; number <= state.Header.Commit; number++)
         {
-            if (number != _pages.Header.LockPage) checksum = checksum.With(number, _pages.Read(number, cancellation));
+            ObjectDisposedException.ThrowIf(Closing.IsCancellationRequested, this);
+            if (number != state.Header.LockPage) checksum = checksum.With(number, state.Read(number, cancellation));
         }
 
         return checksum;
@@ -91,22 +134,57 @@ public sealed class SqliteBackup : IDisposable
     {
         BackupVfs.Remove(_id);
         _closing.Cancel();
-        _pages.Dispose();
+        lock (_switching)
+        {
+            if (!_isDisposed) _pages.Dispose();
+            _isDisposed = true;
+        }
     }
 
-    /// <summary>False if the database ends before the buffer does. The rest is then zero.</summary>
-    internal bool Read(long offset, Span<byte> buffer)
+    /// <summary>The present state, which stays open until the caller disposes it.</summary>
+    internal BackupPages Pin()
     {
-        while (!buffer.IsEmpty && offset / PageSize < PageCount)
+        lock (_switching)
         {
-            var page = _pages.Read((uint)(offset / PageSize) + 1, _closing.Token)[(int)(offset % PageSize)..];
-            int count = Math.Min(page.Length, buffer.Length);
-            page[..count].CopyTo(buffer);
-            buffer = buffer[count..];
-            offset += count;
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            return _pages.Share();
+        }
+    }
+
+    /// <summary>Refreshes. A failure is a warning, unless it is the same as the last one.</summary>
+    internal async Task PollAsync(CancellationToken cancellation)
+    {
+        string? reported = FollowError?.Message;
+        try
+        {
+            await RefreshAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception error) when (!cancellation.IsCancellationRequested)
+        {
+            if (error.Message != reported) Files.Options.Warning?.Invoke($"the backup stays at TXID {TxId}: {error.Message}");
+        }
+    }
+
+    private void Switch(BackupPages next)
+    {
+        lock (_switching)
+        {
+            if (!_isDisposed) (_pages, next) = (next, _pages);
         }
 
-        buffer.Clear();
-        return buffer.IsEmpty;
+        next.Dispose();
+    }
+
+    private async Task FollowAsync(TimeSpan interval)
+    {
+        using var timer = new PeriodicTimer(interval);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(Closing).ConfigureAwait(false)) await PollAsync(Closing).ConfigureAwait(false);
+        }
+        catch (Exception) when (Closing.IsCancellationRequested)
+        {
+            // The backup is disposed, and its store may be too.
+        }
     }
 }

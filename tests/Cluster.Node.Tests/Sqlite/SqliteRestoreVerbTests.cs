@@ -52,6 +52,8 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData(1, "query -txid 00000000000000ff URL VALUES(1)", "the latest is 000000000000000d")]
     [InlineData(1, "query URL PRAGMA[user_version]=1", "readonly database")]
     [InlineData(1, "query URL SELECT*FROM[missing]", "no such table")]
+    [InlineData(1, "query -f -txid 0000000000000002 URL VALUES(1)", "cannot be combined")]
+    [InlineData(1, "query -f -follow-interval 0s URL VALUES(1)", "duration")]
     [InlineData(1, "query URL ;", "no SQL statement")]
     [InlineData(0, "query URL --comment\nVALUES(6*7)", "42")]
     [InlineData(1, "ltx -level 10 URL", "0 to 9")]
@@ -80,6 +82,29 @@ public sealed class SqliteRestoreVerbTests : IDisposable
         Assert.Equal("damaged", json.RootElement.GetProperty("errors")[0].GetProperty("type").GetString());
     }
 
+    [Fact]
+    public async Task A_query_that_follows_runs_again_for_a_new_state()
+    {
+        var states = new Queue<int>([6, 13]);
+        Publish();
+        var text = new FlushedWriter(Publish);
+        string[] arguments = ["sqlite", "query", "-f", "-follow-interval", "1ms", "-stats", $"file://{_folder}", "PRAGMA quick_check"];
+        Assert.Equal(1, await ClusterProgram.RunAsync(arguments, text, text));
+        Assert.Matches("^quick_check\nok\n.* TXID 0+6 .*\nquick_check\nok\n.* TXID 0+d .*\ncluster: closed\n$", text.ToString());
+
+        void Publish()
+        {
+            int last = states.Count > 0 ? states.Dequeue() : throw new IOException("closed");
+            var files = Directory.GetFiles($"{Fixture}/replica", "*.ltx", SearchOption.AllDirectories);
+            foreach (string file in files.Where(file => Convert.ToInt64(file[^20..^4], 16) <= last))
+            {
+                var copy = new FileInfo(Path.Join(_folder, Path.GetRelativePath($"{Fixture}/replica", file)));
+                copy.Directory!.Create();
+                if (!copy.Exists) File.Copy(file, copy.FullName);
+            }
+        }
+    }
+
     private async Task<string> RunAsync(int exitCode, string call)
     {
         var paths = new Dictionary<string, string>
@@ -91,5 +116,10 @@ public sealed class SqliteRestoreVerbTests : IDisposable
         string[] arguments = ["sqlite", .. call.Split(' ').Select(word => paths.GetValueOrDefault(word, word))];
         Assert.True(await ClusterProgram.RunAsync(arguments, text, text) == exitCode, text.ToString());
         return text.ToString();
+    }
+
+    private sealed class FlushedWriter(Action flushed) : StringWriter
+    {
+        public override void Flush() => flushed();
     }
 }

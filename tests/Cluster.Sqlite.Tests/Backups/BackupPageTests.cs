@@ -80,8 +80,9 @@ public sealed class BackupPageTests : IDisposable
             var error = await Record.ExceptionAsync(async () =>
             {
                 using var backup = await SqliteBackup.OpenAsync(_replica.Store);
+                using var state = backup.Pin();
                 for (int offset = 0; offset < database.Length; offset += Size)
-                    Assert.True(backup.Read(offset, page) && page.SequenceEqual(database.AsSpan(offset, Size)), $"byte {at}");
+                    Assert.True(state.Read(offset, page, default) && page.SequenceEqual(database.AsSpan(offset, Size)), $"byte {at}");
             });
             Assert.True(error is null or SqliteRestoreException { Problem: SqliteRestoreProblem.Damaged }, error?.ToString());
             errors += error is null ? 0 : 1;
@@ -132,7 +133,8 @@ public sealed class BackupPageTests : IDisposable
     private static byte[] ReadAll(SqliteBackup backup)
     {
         byte[] database = new byte[backup.PageCount * backup.PageSize];
-        Assert.True(backup.Read(0, database));
+        using var state = backup.Pin();
+        Assert.True(state.Read(0, database, default));
         return database;
     }
 

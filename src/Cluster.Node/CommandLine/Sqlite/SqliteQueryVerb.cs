@@ -19,23 +19,40 @@ internal static class SqliteQueryVerb
         {
             Description = "Does not download a file of Litestream 0.5.16 or later to verify it. Damage can then give wrong results.",
         };
+        var follow = new Option<bool>("-f", "--follow") { Description = "Runs the SQL again for each new state, until interrupted." };
+        var interval = new Option<string>("--follow-interval")
+        {
+            Description = "How often -f polls the replica. Default: 1s.", HelpName = "DURATION",
+        };
         var command = new Command("query", "Queries a replica at its latest state, a TXID or a time, without a restore.");
         var (state, source) = (new StateOptions(command, "Queries"), new ReplicaArgument(command));
         command.Add(sql);
-        Array.ForEach([json, stats, trust], command.Add);
+        Array.ForEach<Option>([json, stats, trust, follow, interval], command.Add);
         command.SetAction(async (parsed, cancellation) =>
         {
             var (at, streams) = (state.Parse(parsed), parsed.InvocationConfiguration);
+            bool follows = parsed.GetValue(follow);
+            if (follows && (at.TxId is not null || at.Timestamp is not null))
+                throw new SettingsException("-f cannot be combined with -txid or -timestamp");
+            using var timer = new PeriodicTimer(StateOptions.ReadInterval(parsed, interval) ?? TimeSpan.FromSeconds(1));
             var options = new SqliteBackupOptions
             {
                 TxId = at.TxId, Timestamp = at.Timestamp, Warning = at.Warning, AllowUncheckedPages = parsed.GetValue(trust),
+                FollowInterval = follows ? Timeout.InfiniteTimeSpan : null,
             };
             await using var store = source.Open(parsed, out _);
             using var backup = await SqliteBackup.OpenAsync(store, options, cancellation).ConfigureAwait(false);
-            Run(backup, parsed.GetRequiredValue(sql), parsed.GetValue(json), streams.Output);
-            string time = SqliteRestorePlanner.Format(backup.Timestamp);
-            if (parsed.GetValue(stats)) streams.Error.WriteLine($"fetched {backup.FetchedBytes} bytes of TXID {backup.TxId} of {time}");
-            return ExitCode.Ok;
+            while (true)
+            {
+                var shown = (backup.TxId, backup.Timestamp);
+                Run(backup, parsed.GetRequiredValue(sql), parsed.GetValue(json), streams.Output);
+                string time = SqliteRestorePlanner.Format(backup.Timestamp);
+                if (parsed.GetValue(stats)) streams.Error.WriteLine($"fetched {backup.FetchedBytes} bytes of TXID {backup.TxId} of {time}");
+                if (!follows) return ExitCode.Ok;
+                streams.Output.Flush();
+                while (shown == (backup.TxId, backup.Timestamp) && await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false))
+                    await backup.PollAsync(cancellation).ConfigureAwait(false);
+            }
         });
         return command;
     }

@@ -60,9 +60,6 @@ internal sealed class SqliteRestoreVerb
     private static IntegrityCheck? ParseCheck(string text) =>
         text.All(char.IsAsciiLetter) && Enum.TryParse(text, ignoreCase: true, out IntegrityCheck check) ? check : null;
 
-    private static TimeSpan? ParseInterval(string text) =>
-        GoDuration.TryParse(text, out var interval) && interval is { TotalMilliseconds: >= 1, TotalHours: <= 24 } ? interval : null;
-
     private Option<T> Add<T>(string name, string description, string? value = null)
     {
         var option = new Option<T>(name) { Description = description, HelpName = value };
@@ -125,7 +122,7 @@ internal sealed class SqliteRestoreVerb
         using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
         options = options with { Progress = (done, total) => progress.Show("restore", done, total) };
         var follow = new SqliteFollowOptions { Restore = options, Applied = id => Print($"{path} is at TXID {id}") };
-        follow = follow with { Interval = Read(parsed, _interval, ParseInterval, "a duration from 1ms to 24h") ?? follow.Interval };
+        follow = follow with { Interval = StateOptions.ReadInterval(parsed, _interval) ?? follow.Interval };
         if (parsed.GetValue(_follow))
             await SqliteRestore.FollowAsync(store, path, follow, cancellation).ConfigureAwait(false);
         else if (await SqliteRestore.RestoreAsync(store, path, options, cancellation).ConfigureAwait(false) is { } plan)

@@ -26,6 +26,9 @@ internal sealed partial class StateOptions
         ? parse(text.Trim()) ?? throw new SettingsException($"{option.Name[1..]}: expected {expected}, got '{text}'")
         : null;
 
+    public static TimeSpan? ReadInterval(ParseResult parsed, Option<string> option) =>
+        Read(parsed, option, ParseInterval, "a duration from 1ms to 24h");
+
     public SqliteRestoreOptions Parse(ParseResult parsed)
     {
         var options = new SqliteRestoreOptions
@@ -37,6 +40,9 @@ internal sealed partial class StateOptions
         if (options is { TxId: not null, Timestamp: not null }) throw new SettingsException("cannot specify both -txid and -timestamp");
         return options;
     }
+
+    private static TimeSpan? ParseInterval(string text) =>
+        GoDuration.TryParse(text, out var interval) && interval is { TotalMilliseconds: >= 1, TotalHours: <= 24 } ? interval : null;
 
     private static TxId? ParseTxId(string text) => TxId.TryParse(text, out var id) && !id.IsZero ? id : null;
 

@@ -33,6 +33,10 @@ internal sealed class DatabaseRegistry(ILogger log)
         .. WatchErrors.Select(error => $"{error.Key}: {error.Value}"),
     ];
 
+    /// <summary>For the heartbeat: of the running databases, and none while a watched one is not replicated.</summary>
+    public IEnumerable<SqliteReplicationStatus> Statuses() =>
+        All.Where(database => database.Replicator is not null && WatchErrors.IsEmpty).Select(database => database.Status);
+
     /// <summary>Starts to replicate. False if the path is registered already.</summary>
     public async Task<bool> AddAsync(DatabaseConfig config, CancellationToken cancellation)
     {

@@ -66,7 +66,7 @@ internal sealed class ReplicationService(ILogger log)
         }
 
         if (config.HeartbeatUrl is { } url)
-            _loops.Add(new Heartbeat(url, config.HeartbeatInterval, Databases, log, TimeProvider.System).RunAsync(_stopping.Token));
+            _loops.Add(new SqliteHeartbeat(url, config.HeartbeatInterval, Databases.Statuses, log).RunAsync(_stopping.Token));
         Databases.IsStarting = false;
         _started.SetResult();
         log.LogInformation("ready, databases: {Count}", databases.Count);

@@ -68,6 +68,15 @@ internal sealed class ReplicaUploader(
         }
     }
 
+    public async Task<SqliteSyncStatus> GetSyncStatusAsync(CancellationToken cancellation)
+    {
+        var newest = (await store.ListAllAsync(cancellation).ConfigureAwait(false)).MaxBy(file => file.MaxTxId);
+        var local = staging.Position;
+        bool isInSync = newest is not null && newest.MaxTxId == local?.TxId && local.TxId == local.ReplicatedTxId && local.Wal is not null
+            && await HasTimestampAsync(newest, local.ReplicatedMillis, cancellation).ConfigureAwait(false);
+        return new(local?.TxId ?? TxId.Zero, newest?.MaxTxId ?? TxId.Zero, isInSync);
+    }
+
     private bool IsComparisonDue() =>
         _comparedAt is not { } at || staging.Position is not { } local
         || (local.ReplicatedTxId < local.TxId && options.Time.GetElapsedTime(at) >= _compareInterval);

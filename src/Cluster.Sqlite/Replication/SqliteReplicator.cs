@@ -143,6 +143,24 @@ public sealed class SqliteReplicator : IAsyncDisposable
             ? await StartAsync(path, target, settings, cancellation).ConfigureAwait(false)
             : null;
 
+    /// <summary>Clears a database's local state, so that its next sync is a full copy. The database and its replica stay.</summary>
+    /// <exception cref="IOException">The database does not exist, or is being replicated.</exception>
+    public static void Reset(string path, SqliteReplicatorOptions? options = null)
+    {
+        if (!File.Exists(path)) throw new FileNotFoundException($"database does not exist: {path}");
+        string meta = (options ?? new()).MetaPathOf(path);
+        if (!Directory.Exists(meta)) return;
+        using var staging = new StagingFolder(meta);
+        staging.Reset();
+    }
+
+    /// <summary>Asks the store how far the replica is. It neither captures nor uploads.</summary>
+    public Task<SqliteSyncStatus> GetSyncStatusAsync(CancellationToken cancellation = default)
+    {
+        ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, this);
+        return _uploader.GetSyncStatusAsync(cancellation);
+    }
+
     /// <summary>Returns when every commit from before the call is durable in the replica. Throws if this attempt fails.</summary>
     /// <exception cref="FileNotFoundException">The database does not exist.</exception>
     public Task<SqliteReplicationStatus> SyncAsync(CancellationToken cancellation = default) => SyncAsync(wait: true, cancellation);

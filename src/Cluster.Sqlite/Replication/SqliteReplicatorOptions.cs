@@ -73,6 +73,12 @@ public sealed record SqliteReplicatorOptions
     /// </summary>
     public bool StandByIfInUse { get; init; }
 
+    /// <summary>
+    /// Syncs, checkpoints, compaction, snapshots and retention run only when they are called. A lease is still renewed in the background,
+    /// and a stop still makes a final sync.
+    /// </summary>
+    public bool IsManual { get; init; }
+
     /// <summary>How long the final sync may take. Zero: one attempt, without a limit.</summary>
     public TimeSpan ShutdownSyncTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -85,9 +91,6 @@ public sealed record SqliteReplicatorOptions
     internal TimeSpan? GivenMonitorInterval { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
-
-    /// <summary>Syncs and maintenance run only when called.</summary>
-    internal bool IsManual { get; init; }
 
     /// <summary>Shared by many replicators, it bounds the memory of their compactions, which are all due at the same moment.</summary>
     internal SemaphoreSlim? MaintenanceSlots { get; init; }

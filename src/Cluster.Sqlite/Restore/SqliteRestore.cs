@@ -16,6 +16,14 @@ public static class SqliteRestore
         return await new SqliteRestorePlanner(store, files, options, cancellation).PlanAsync().ConfigureAwait(false);
     }
 
+    /// <summary>The first and the last state that can be restored. Null if the replica is empty.</summary>
+    /// <exception cref="SqliteRestoreException">A file that the last state needs is missing.</exception>
+    public static async Task<SqliteRestoreRange?> GetRangeAsync(IReplicaStore store, CancellationToken cancellation = default)
+    {
+        var files = await LtxChain.ListAsync(store, cancellation).ConfigureAwait(false);
+        return await new SqliteRestorePlanner(store, files, new(), cancellation).RangeAsync().ConfigureAwait(false);
+    }
+
     /// <summary>Creates the database file, and returns the plan that was applied. Null if an option skips the restore.</summary>
     /// <exception cref="SqliteRestoreException">The output exists, or the replica does not have the requested state.</exception>
     public static async Task<SqliteRestorePlan?> RestoreAsync(

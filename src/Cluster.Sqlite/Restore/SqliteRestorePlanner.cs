@@ -36,6 +36,16 @@ internal sealed class SqliteRestorePlanner(
         return plan ?? throw await TooEarlyAsync(legacy).ConfigureAwait(false);
     }
 
+    public async Task<SqliteRestoreRange?> RangeAsync()
+    {
+        var legacy = await LegacyReplica.ListAsync(store, cancellation).ConfigureAwait(false);
+        if (files.Count == 0 && legacy.Count == 0)
+            return null;
+        var last = await PlanAsync().ConfigureAwait(false);
+        var (time, first) = await EarliestAsync(legacy).ConfigureAwait(false) ?? (last.Timestamp, last.TxId);
+        return new(first, time, last.TxId, last.Timestamp);
+    }
+
     private static SqliteRestoreException NotAvailable(string reason) =>
         new(SqliteRestoreProblem.NotAvailable, $"transaction not available: {reason}");
 
@@ -106,14 +116,17 @@ internal sealed class SqliteRestorePlanner(
             : $"the nearest are {before} and {after}");
     }
 
-    private async Task<SqliteRestoreException> TooEarlyAsync(List<LegacyFile> legacy)
-    {
-        var times = legacy.Where(file => file.IsSnapshot).Select(file => file.CreatedAt).ToList();
-        if (files.Where(file => file.MinTxId == TxId.First).MinBy(file => file.MaxTxId) is { } oldest)
-            times.Add(await TimeOfAsync(oldest).ConfigureAwait(false));
-        return times.Count > 0
-            ? NotAvailable($"the timestamp must be after {Format(times.Min())}, the time of the replica's earliest state")
+    private async Task<SqliteRestoreException> TooEarlyAsync(List<LegacyFile> legacy) =>
+        await EarliestAsync(legacy).ConfigureAwait(false) is var (time, _)
+            ? NotAvailable($"the timestamp must be after {Format(time)}, the time of the replica's earliest state")
             : SqliteRestoreException.Gap(store, TxId.Zero);
+
+    private async Task<(DateTimeOffset Time, TxId TxId)?> EarliestAsync(List<LegacyFile> legacy)
+    {
+        var starts = legacy.Where(file => file.IsSnapshot).Select(file => (Time: file.CreatedAt, TxId: TxId.Zero)).ToList();
+        if (files.Where(file => file.MinTxId == TxId.First).MinBy(file => file.MaxTxId) is { } oldest)
+            starts.Add((await TimeOfAsync(oldest).ConfigureAwait(false), oldest.MaxTxId));
+        return starts.Count > 0 ? starts.MinBy(start => start.Time) : null;
     }
 
     /// <summary>Each look-up is a request, so the files that follow in the listing are looked up at the same time.</summary>

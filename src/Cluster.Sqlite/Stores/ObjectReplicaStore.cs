@@ -12,7 +12,7 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal abstract class ObjectReplicaStore(ReplicaKeys keys) : IReplicaStore
 {
-    private const string FingerprintName = "age-recipients-v1";
+    public const string FingerprintName = "age-recipients-v1";
 
     public abstract string Type { get; }
 

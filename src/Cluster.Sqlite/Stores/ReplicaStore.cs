@@ -21,6 +21,27 @@ public static class ReplicaStore
     public static async Task<TxId> GetPositionAsync(this IReplicaStore store, CancellationToken cancellation = default) =>
         (await store.ListAllAsync(cancellation).ConfigureAwait(false)).Select(file => file.MaxTxId).DefaultIfEmpty().Max();
 
+    /// <summary>
+    /// Deletes every backup in the replica. Stop its replicator first. The lease, and files that are no part of a replica, stay.
+    /// </summary>
+    public static async Task DeleteAllAsync(this IReplicaStore store, CancellationToken cancellation = default)
+    {
+        var files = await store.ListAllAsync(cancellation).ConfigureAwait(false);
+        var legacy = await LegacyReplica.ListAsync(store, cancellation).ConfigureAwait(false);
+        if (store is ObjectReplicaStore objects && files.Count + legacy.Count > 0)
+        {
+            var root = await objects.ConnectAsync(cancellation).ConfigureAwait(false);
+            var names = legacy.OrderBy(file => (!file.IsSnapshot, file.CreatedAt)).Select(file => file.Name);
+            foreach (string name in names.Append(ObjectReplicaStore.FingerprintName))
+                await root.DeleteAsync(objects.Prefix + name, cancellation).ConfigureAwait(false);
+        }
+
+        // The full copies go first, from the oldest. So what an interruption leaves never passes for an earlier state.
+        foreach (var start in files.Where(file => file.MinTxId == TxId.First).OrderBy(file => file.MaxTxId))
+            await store.DeleteAsync([start], cancellation).ConfigureAwait(false);
+        await store.DeleteAsync(files.FindAll(file => file.MinTxId != TxId.First), cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Lists from level 0 upwards. Compaction moves data the same way, so it cannot hide a TXID from the listing.</summary>
     internal static async Task<List<LtxFileInfo>> ListAllAsync(this IReplicaStore store, CancellationToken cancellation = default)
     {

@@ -60,13 +60,7 @@ internal static class DatabaseVerbs
         command.SetAction(parsed =>
         {
             var (database, meta) = config.FindLocal(parsed, parsed.GetValue(path)!);
-            if (!File.Exists(database)) throw new FileNotFoundException($"database does not exist: {database}");
-            if (Directory.Exists(meta))
-            {
-                using var staging = new StagingFolder(meta);
-                staging.Reset();
-            }
-
+            SqliteReplicator.Reset(database, new() { MetaPath = meta });
             parsed.InvocationConfiguration.Output.WriteLine($"{database}: the local state is cleared. The next sync is a full copy.");
         });
         return command;

@@ -264,7 +264,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         await using var server = await HttpServer.StartAsync(socket.LocalEndPoint!, Count, _ => socket);
         await StartAsync("");
         var url = new Uri($"http://{socket.LocalEndPoint}/");
-        var heartbeat = new Heartbeat(url, TimeSpan.FromHours(1), _service!.Databases, NullLogger.Instance, TimeProvider.System);
+        var heartbeat = new Cluster.Sqlite.SqliteHeartbeat(url, TimeSpan.FromHours(1), _service!.Databases.Statuses, NullLogger.Instance);
         (string Verb, int Beats)[] steps = [("list", 0), ("register -replica @/r @/a.db", 0), ("sync -wait @/a.db", 1), ("list", 1)];
         foreach (var step in steps)
         {

@@ -43,6 +43,7 @@ public sealed class BucketRuleTests
         await ArchiveAsync(store);
         Assert.Contains(denied, static name => name.Contains("/tails/", StringComparison.Ordinal));
         Assert.Contains(denied, static name => name.Contains("/snapshots/", StringComparison.Ordinal));
+        Assert.Contains(await store.ListAsync("").ToListAsync(), static item => item.Name.EndsWith(".skip", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -153,7 +154,7 @@ public sealed class BucketRuleTests
     private static async Task ArchiveAsync(IObjectStore store)
     {
         await using var bench = new UploadBench { Remote = store, Retention = new RetentionPolicy { KeepFor = default, SnapshotsMin = 1 } };
-        using var shard = new ReplicatedShard(7);
+        using var shard = new ReplicatedShard(7) { IsAtLevel8 = true };
         var archiver = await bench.StartAsync(0);
         for (var round = 0; round < 2; round++)
         {

@@ -43,7 +43,8 @@ public sealed class BucketRuleTests
         await ArchiveAsync(store);
         Assert.Contains(denied, static name => name.Contains("/tails/", StringComparison.Ordinal));
         Assert.Contains(denied, static name => name.Contains("/snapshots/", StringComparison.Ordinal));
-        Assert.Contains(await store.ListAsync("").ToListAsync(), static item => item.Name.EndsWith(".skip", StringComparison.Ordinal));
+        await using var reader = S3ObjectStore.OpenForReading(server.Options);
+        Assert.Contains(await reader.ListAsync("").ToListAsync(), static item => item.Name.EndsWith(".skip", StringComparison.Ordinal));
     }
 
     [Fact]

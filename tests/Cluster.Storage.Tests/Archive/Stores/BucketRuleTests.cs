@@ -43,6 +43,8 @@ public sealed class BucketRuleTests
         await ArchiveAsync(store);
         Assert.Contains(denied, static name => name.Contains("/tails/", StringComparison.Ordinal));
         Assert.Contains(denied, static name => name.Contains("/snapshots/", StringComparison.Ordinal));
+        await using var reader = S3ObjectStore.OpenForReading(server.Options);
+        Assert.Contains(await reader.ListAsync("").ToListAsync(), static item => item.Name.EndsWith(".skip", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -53,6 +55,32 @@ public sealed class BucketRuleTests
         await using var store = await S3VendorTests.OpenAsync(server.Options);
         denies = true;
         Assert.Equal(ObjectStoreProblem.Denied, (await Assert.ThrowsAsync<ObjectStoreException>(() => ArchiveAsync(store))).Problem);
+    }
+
+    [Theory]
+    [InlineData("If-None-Match")]
+    [InlineData("If-Match")]
+    [InlineData("DELETE")]
+    public async Task A_denial_that_passes_during_the_probe_costs_no_protection(string denied)
+    {
+        // The first delete of a probe is that of an object which was refused.
+        var (seen, at) = (0, denied == "DELETE" ? 2 : 1);
+        using var server = new S3Imitation(new S3Vendor())
+        {
+            Denies = request => (request.Headers[denied] is not null || request.HttpMethod == denied) && ++seen == at,
+        };
+        await using var store = await S3VendorTests.OpenAsync(server.Options);
+        Assert.True(seen >= at);
+        Assert.Equal(StoreProtections.All, store.Protections);
+    }
+
+    [Fact]
+    public async Task A_denial_of_everything_that_begins_during_the_probe_fails_the_probe()
+    {
+        var denies = false;
+        using var server = new S3Imitation(new S3Vendor()) { Denies = request => denies |= request.Headers["If-Match"] is not null };
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => S3VendorTests.OpenAsync(server.Options));
+        Assert.Equal(ObjectStoreProblem.Denied, error.Problem);
     }
 
     [Theory]
@@ -127,7 +155,7 @@ public sealed class BucketRuleTests
     private static async Task ArchiveAsync(IObjectStore store)
     {
         await using var bench = new UploadBench { Remote = store, Retention = new RetentionPolicy { KeepFor = default, SnapshotsMin = 1 } };
-        using var shard = new ReplicatedShard(7);
+        using var shard = new ReplicatedShard(7) { IsAtLevel8 = true };
         var archiver = await bench.StartAsync(0);
         for (var round = 0; round < 2; round++)
         {

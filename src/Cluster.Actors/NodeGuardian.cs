@@ -189,7 +189,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     {
         var self = Self;
         BlockedClients.PassOn(_node.Shards!.Router, shard);
-        _node.Shards.Directory[shard].Traffic.Hot.Clear();
+        _node.Shards.Router.Shrink(shard);
+        _node.Shards.Directory[shard].Shrink();
         _node.Shards.DeleteAsync(shard).ContinueWith(
             failed => self.Tell(new NotDeleted(shard, failed.Exception!.GetBaseException())), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);

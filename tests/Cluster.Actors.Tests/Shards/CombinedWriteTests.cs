@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
@@ -120,6 +121,30 @@ public sealed class CombinedWriteTests : ShardTestKit
         Assert.Equal(2, TwoWrites(router).Count);
         _time.Advance(WriteCombiner.Suspension);
         Assert.Single(TwoWrites(router));
+    }
+
+    [Fact]
+    public void The_spare_sessions_of_a_shard_that_is_gone_are_freed()
+    {
+        var router = ServedRouter();
+        var spare = LeaveSpare();
+        GC.Collect();
+        Assert.True(spare.IsAlive);
+
+        router.Shrink(0);
+
+        GC.Collect();
+        Assert.False(spare.IsAlive);
+        GC.KeepAlive(router);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference LeaveSpare()
+        {
+            var combined = Assert.Single(TwoWrites(router));
+            var session = new WeakReference(combined.Session);
+            combined.Reject("ERR a fault of the client"u8);
+            return session;
+        }
     }
 
     private static int NumberOf(string reply) => int.Parse(reply.Trim(':', '|', '\r', '\n'));

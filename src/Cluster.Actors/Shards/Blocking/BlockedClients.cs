@@ -130,7 +130,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     /// <summary>Takes over the calls of the previous actor. They keep their deadlines and their places in line.</summary>
     public void Inherit()
     {
-        while (_queue is not null && _queue.Inherited.TryDequeue(out var call))
+        while (_queue is not null && _queue.TryInherit(out var call))
         {
             call.Begin(this, call.Batch!, call.Id);
             (call.Epoch, _lastId) = (0, Math.Max(_lastId, call.Id));
@@ -143,7 +143,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     /// <summary>A dropped shard gets no further actor, so the calls that its last one has left follow their keys.</summary>
     public static void PassOn(ShardRouter router, int gone)
     {
-        while (router.QueueOf(gone).Inherited.TryDequeue(out var call))
+        while (router.QueueOf(gone).TryInherit(out var call))
         {
             var (batch, isUnknown) = (call.Batch!, IsUnknown(call.Failed));
             int home = CommandHome.Of(batch, 0, router.Map, gone);
@@ -172,7 +172,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
             if (services.HasSuccessor() && (_queue!.IsGone || !IsOver(call)))
             {
                 _calls.Remove(call.Id);
-                _queue.Inherited.Enqueue(call);
+                _queue.Bequeath(call);
                 continue;
             }
 

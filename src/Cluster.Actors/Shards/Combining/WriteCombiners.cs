@@ -23,8 +23,11 @@ public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
         if (batch is not { Count: 1, IsExplicit: false, Trace: null, ArgumentBytes: <= ArgumentBytesMax }) return false;
         bool isCall = batch[0].Kind == CommandKind.Call;
         if (!isCall && (batch[0].Kind != CommandKind.Set || (batch[0].Flags & CommandFlags.ReturnOld) != 0)) return false;
-        ref var combiner = ref _combiners[2 * shard + (isCall ? 1 : 0)];
-        if (combiner is null) Interlocked.CompareExchange(ref combiner, new WriteCombiner(router.QueueOf(shard), Counters, time), null);
-        return combiner.TryAdd(batch, loop);
+        ref var place = ref _combiners[2 * shard + (isCall ? 1 : 0)];
+        if (place is null) Interlocked.CompareExchange(ref place, new WriteCombiner(router.QueueOf(shard), Counters, time), null);
+        return place?.TryAdd(batch, loop) == true;
     }
+
+    /// <summary>A combiner that is still filling a batch is posted to a loop, which submits it.</summary>
+    internal void Forget(int shard) => _combiners.AsSpan(2 * shard, 2).Clear();
 }

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Cluster.Actors.Shards;
 
 /// <summary>
@@ -9,8 +7,8 @@ namespace Cluster.Actors.Shards;
 public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly RingDeque<CommandBatch> _batches = new();
-    private readonly ConcurrentQueue<BlockedCall> _interrupted = new();
+    private readonly Queue<CommandBatch> _batches = new();
+    private readonly Queue<BlockedCall> _interrupted = new(), _inherited = new();
     private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
     private volatile DirectReader? _reader;
@@ -28,9 +26,6 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     public bool IsServed => Volatile.Read(ref _wake) is not null;
 
     public int Count => Volatile.Read(ref _count);
-
-    /// <summary>Waiting clients that an actor has left to its successor.</summary>
-    internal ConcurrentQueue<BlockedCall> Inherited { get; } = new();
 
     /// <summary>Null while no replica on this node may be read. The shard's actor sets it.</summary>
     internal DirectReader? Reader { get => _reader; set => _reader = value; }
@@ -58,7 +53,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
             // A single batch above the limit passes when it is alone: it could never be served otherwise.
             if (_count >= batchesMax || (_bytes > 0 && _bytes + batch.ArgumentBytes > bytesMax)) return false;
             _bytes += batch.ArgumentBytes;
-            _batches.PushBack(batch);
+            _batches.Enqueue(batch);
             _count++;
         }
 
@@ -115,7 +110,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     /// <summary>Thread-safe. Each call comes at most once, so the connections bound this queue.</summary>
     internal void Interrupt(BlockedCall call)
     {
-        _interrupted.Enqueue(call);
+        lock (_gate) _interrupted.Enqueue(call);
         Interlocked.Increment(ref _interruptedCount);
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
     }
@@ -123,9 +118,22 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
     internal bool TryTakeInterrupted(out BlockedCall call)
     {
         call = null!;
-        if (!HasInterrupted || !_interrupted.TryDequeue(out call!)) return false;
+        if (!HasInterrupted) return false;
+        lock (_gate)
+            if (!_interrupted.TryDequeue(out call!)) return false;
         Interlocked.Decrement(ref _interruptedCount);
         return true;
+    }
+
+    /// <summary>An actor leaves a waiting client to its successor.</summary>
+    internal void Bequeath(BlockedCall call)
+    {
+        lock (_gate) _inherited.Enqueue(call);
+    }
+
+    internal bool TryInherit(out BlockedCall call)
+    {
+        lock (_gate) return _inherited.TryDequeue(out call!);
     }
 
     /// <summary>Takes a client that has waited at a parent, even before this shard's actor runs. The connections bound these.</summary>
@@ -137,11 +145,21 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         lock (_gate)
         {
             _bytes += batch.ArgumentBytes;
-            _batches.PushBack(batch);
+            _batches.Enqueue(batch);
             _count++;
         }
 
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+    }
+
+    internal void Shrink()
+    {
+        lock (_gate)
+        {
+            _batches.TrimExcess();
+            _interrupted.TrimExcess();
+            _inherited.TrimExcess();
+        }
     }
 
     internal void RefuseIfAbandoned()
@@ -157,7 +175,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         {
             // A new actor may have attached meanwhile, and may be looking at the batch.
             if (_count == 0 || (onlyIfAbandoned && IsServed)) return false;
-            batch = _batches.PopFront();
+            batch = _batches.Dequeue();
             _bytes -= batch.ArgumentBytes;
             _count--;
         }

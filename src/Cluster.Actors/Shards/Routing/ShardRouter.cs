@@ -80,5 +80,12 @@ public sealed class ShardRouter
         return true;
     }
 
+    /// <summary>Gives up the memory that was kept for the commands of a shard that is gone.</summary>
+    internal void Shrink(int shard)
+    {
+        Combiners.Forget(shard);
+        _queues[shard].Shrink();
+    }
+
     private ShardQueue NewQueue(int shard) => new(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time) { Router = this };
 }

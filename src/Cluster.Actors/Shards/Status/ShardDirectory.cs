@@ -203,6 +203,14 @@ public sealed class ShardCell(int shard)
     public int SnapshotsSent { get => Volatile.Read(ref _snapshotsSent); internal set => Volatile.Write(ref _snapshotsSent, value); }
 
     internal void SetReplicas(ReplicaStatus[] replicas) => _replicas = replicas;
+
+    /// <summary>The shard is gone. Its cell lasts as long as the process, and keeps only what counts towards the node's totals.</summary>
+    internal void Shrink()
+    {
+        (_replicas, _report, _slots, _storage, _resync) = ([], ShardReport.None, SlotReport.None, null, null);
+        Damage = Damage.OnlyCount();
+        Traffic.Hot.Clear();
+    }
 }
 
 /// <summary>All shards as this node sees them: for routing hints, topology and metrics.</summary>

@@ -34,6 +34,7 @@ internal sealed class ClusterEvents
             select (same.Key.Kind, ShardList.Before(same.Key.Text, same)!);
         foreach (var (kind, text) in ofNodes.Concat(ofShards).Concat(ChangesOf(view)))
             Recent = [new(now, kind, text), .. Recent.Take(KeptMax - 1)];
+        foreach (int retired in _shards.Keys.Except(view.Serving.Select(shard => shard.Shard)).ToList()) _shards.Remove(retired);
     }
 
     private IEnumerable<(string, string)> ChangesOf(TopologyView view)

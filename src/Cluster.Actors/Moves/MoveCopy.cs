@@ -35,6 +35,9 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>See <see cref="CopyPositions.HistoryOf"/>. It combines all parents and children.</summary>
     private long _history;
 
+    /// <summary>That of each parent when this attempt began.</summary>
+    private long[] _parentHistories = [];
+
     /// <summary>The scan may meet many keys that the children have.</summary>
     private bool _scansAgain;
 
@@ -53,6 +56,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
 
         (_pausedAt, _noted) = (client.Time.GetTimestamp(), null);
         var paused = await MarkParentsAsync(MovePhase.Paused).ConfigureAwait(false);
+        if (settings.Resumes) await CheckParentsAsync(paused).ConfigureAwait(false);
         await ReplayAllAsync().ConfigureAwait(false);
         for (int i = 0; i < paused.Length; i++) await ReplayAsync(map.Parents[i], paused[i].Mark.Sequence).ConfigureAwait(false);
         await WriteAsync().ConfigureAwait(false);
@@ -92,10 +96,10 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
             .Concat(map.Parents.Select(parent => ReadPositionsAsync(parent, _replayed[parent])));
         var replies = await Task.WhenAll(asking).ConfigureAwait(false);
         _history = CopyPositions.Combine(replies.Select(static reply => reply.Number));
+        _parentHistories = [.. replies.Skip(map.Children.Length).Select(static reply => reply.Number)];
         if (_sorter.IsResumed)
         {
-            if (CopyPositions.In(replies[0].Body.Span) is not [.. var kept, var history] || history != _history)
-                throw new CopyBrokenException("a shard has got a new replica, or its only voter has restarted");
+            if (CopyPositions.In(replies[0].Body.Span) is not [.. var kept, var history] || history != _history) throw HistoryChanged();
             client.Journal?.Info("move {Move} keeps the keys that it has copied", begun.Move);
             for (int i = 0; i < kept.Length; i++) _replayed[map.Parents[i]] = kept[i];
         }
@@ -104,6 +108,16 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         NotePositions();
         await WriteAsync().ConfigureAwait(false);
     }
+
+    /// <summary>A parent that has lost committed records gives their LSNs to new ones, which the replay may have passed.</summary>
+    private async Task CheckParentsAsync(MoveReply[] paused)
+    {
+        var asking = map.Parents.Select((parent, i) => ReadPositionsAsync(parent, paused[i].Mark.Sequence));
+        var replies = await Task.WhenAll(asking).ConfigureAwait(false);
+        if (!replies.Select(static reply => reply.Number).SequenceEqual(_parentHistories)) throw HistoryChanged();
+    }
+
+    private static CopyBrokenException HistoryChanged() => new("a shard has got a new replica, or its only voter has restarted");
 
     private Task<MoveReply> ReadPositionsAsync(int shard, long committed) =>
         AskAsync(shard, new MoveRequest(MoveStep.ReadPositions, default, committed));

@@ -102,4 +102,41 @@ public sealed class MoveDriverTests
             new MoveReply(request.Mark, Lsn: 7, 0, new CopyCursor(CopyCursor.End), Body: body).SetIn(batch);
         }
     }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_copy_is_given_up_if_its_parent_may_have_lost_records_during_the_attempt(bool restarts)
+    {
+        var router = new ShardRouter(3, new ShardSettings(), TimeProvider.System);
+        var layout = new ShardLayout(ShardMap.Initial(1).WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]));
+        var (begun, history) = (new MoveMark(MovePhase.Moving, Move: 1, Attempt: 90), -1L);
+        foreach (var queue in Enumerable.Range(0, 3).Select(router.QueueOf))
+        {
+            queue.Attach(() =>
+            {
+                queue.BeginDrain();
+                while (queue.TryTake(out var batch))
+                {
+                    Answer(batch, MoveRequest.Of(batch));
+                    batch.Complete();
+                }
+            });
+        }
+
+        var settings = MoveSettings.Default with { Resumes = true, Observation = TimeSpan.Zero };
+        var client = new MoveClient(router, TimeProvider.System, static next => next());
+        var copy = new MoveCopy(client, layout.Map, () => layout, settings, begun);
+
+        var failure = await Record.ExceptionAsync(() => copy.RunAsync(resumes: false));
+
+        if (restarts) Assert.False(Assert.IsType<CopyBrokenException>(failure).KeepsCopy);
+        else Assert.Null(failure);
+
+        void Answer(CommandBatch batch, MoveRequest request)
+        {
+            if (restarts && request.Step == MoveStep.Scan && batch.Shard == 0) history--;
+            long number = request.Step == MoveStep.AskArchive ? 1 : request.Step == MoveStep.ReadPositions ? history : 0;
+            var (mark, body) = request.Step == MoveStep.Mark ? (request.Mark, new byte[12]) : (begun, new byte[4]);
+            new MoveReply(mark, Lsn: 0, number, new CopyCursor(CopyCursor.End), Body: body).SetIn(batch);
+        }
+    }
 }

@@ -106,16 +106,24 @@ public class StarvedPoolTests
         Assert.Equal("+OK", Call(node, hasTls: false, "SET", "large", large));
         WhileStarved(() =>
         {
+            using var socket = new TcpClient { ReceiveTimeout = (int)Client.Patience.TotalMilliseconds };
+            socket.Connect(IPEndPoint.Parse(node.Endpoint));
+            using var reader = new StreamReader(socket.GetStream());
             long held = MemoryBudget.OfProcess.ClientBytesMax / 4 * 3;
             MemoryBudget.OfProcess.ChargeClients(held);
-            var shortage = new Thread(() =>
+            try
             {
-                Thread.Sleep(500);
+                // The connection sends the first reply alone only when it begins to wait for the second.
+                socket.GetStream().Write("GET missing\r\nGET large\r\n"u8);
+                Assert.Equal("$-1", reader.ReadLine());
+                Assert.Equal(0, socket.Available);
+            }
+            finally
+            {
                 MemoryBudget.OfProcess.ChargeClients(-held);
-            });
-            shortage.Start();
-            Assert.Equal(large, Call(node, hasTls: false, "GET", "large"));
-            shortage.Join();
+            }
+
+            Assert.Equal(($"${large.Length}", large), (reader.ReadLine(), reader.ReadLine()));
         });
     }
 

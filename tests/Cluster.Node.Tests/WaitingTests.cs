@@ -11,7 +11,6 @@ public class WaitingTests
     [
         "Hold.cs", // the means
         "Fault.cs", "Nemesis.cs", "FailoverScenarios.cs", // how long a fault lasts
-        "StarvedPoolTests.cs", // how long memory is short
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured
         "ClockPromises.cs", // the wall clock passes the moment of a restore
         "ClusterNodes.cs", "DownedNodeTests.cs", "BrokenAssociationTests.cs", // a time in which Akka must do nothing

@@ -45,7 +45,7 @@ internal static class ScanReader
         var reply = new PooledBytes();
         reply.Reserve(8);
         KeyType? type = batch[scan.Command].Flags is not 0 and var flags ? (KeyType)(flags - 1) : null;
-        if (AppendNames(scan, batch.Value(scan.Command)[ArgumentBytes..], type, reply, ref steps, mustEnd) is { } next)
+        if (AppendNames(store, scan, batch.Value(scan.Command)[ArgumentBytes..], type, reply, ref steps, mustEnd) is { } next)
         {
             var header = reply.Range(0, 8);
             BinaryPrimitives.WriteUInt32LittleEndian(header, next);
@@ -64,7 +64,8 @@ internal static class ScanReader
 
     /// <summary>Returns the position to resume from, or null if it made no progress.</summary>
     private static uint? AppendNames(
-        in ColdValue scan, ReadOnlySpan<byte> pattern, KeyType? type, PooledBytes reply, ref long steps, Func<bool> mustEnd)
+        ShardStore store, in ColdValue scan, ReadOnlySpan<byte> pattern, KeyType? type, PooledBytes reply, ref long steps,
+        Func<bool> mustEnd)
     {
         var page = scan.Page!;
         var keys = page.InOrder();
@@ -78,16 +79,18 @@ internal static class ScanReader
             previous = position;
             if (steps < 0 || mustEnd() || (beginsStep && reply.Length >= ReplyBytesAim)) return resumeAt;
             if (type is not null && type != KeyTags.TypeOf(location.Tag)) continue;
-            var outcome = page.ReadKey(location, name, out int length, scan.Now);
-            if (outcome == ValueReadOutcome.Copied && length > name.Length)
+            var (outcome, length) = (ValueReadOutcome.Copied, 0);
+            // A key whose value is lost still exists, and its repair may have found the name.
+            if (!store.Repair.IsLost(location, out byte[]? lost) || lost is null)
             {
-                name = new byte[length];
                 outcome = page.ReadKey(location, name, out length, scan.Now);
+                if (outcome == ValueReadOutcome.Copied && length > name.Length)
+                    outcome = page.ReadKey(location, name = new byte[length], out length, scan.Now);
             }
 
             if (outcome == ValueReadOutcome.Gone) throw new ValueGoneException();
             if (outcome != ValueReadOutcome.Copied) continue;
-            var key = SpaceKeys.NameOf(name.AsSpan(0, length));
+            var key = SpaceKeys.NameOf(lost ?? name.AsSpan(0, length));
             steps -= length;
             // As in Redis, not even "**" matches the empty name. A single star arrives as no pattern.
             bool matches = pattern.IsEmpty || (!key.IsEmpty && GlobPattern.Matches(pattern, key, ref steps));

@@ -14,17 +14,21 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     private const int BytesMin = 2 * ConfirmBytes;
 
     private readonly long _heartbeatMicros = (long)settings.HeartbeatInterval.TotalMicroseconds;
-    private readonly DelayWindow _window = new(BytesMin, settings.InFlightBytesMax, (long)settings.HeartbeatInterval.TotalMicroseconds / 3);
+
+    /// <summary>The last bytes may stay unconfirmed until a heartbeat.</summary>
+    private readonly Credit _credit =
+        new(BytesMin, settings.InFlightBytesMax, (long)settings.HeartbeatInterval.TotalMicroseconds / 3) { SlackBytes = ConfirmBytes - 1 };
+
     private long _roundTripMicros = long.MaxValue;
 
     /// <summary>The position whose confirmation ends the round trip that is being measured, or 0.</summary>
     private (long End, long SentAt) _probe;
 
     /// <summary>Builds before feature level 7 acknowledge too seldom to be timed.</summary>
-    public long Bytes => isConfirmedPromptly ? _window.Bytes : settings.InFlightBytesMax;
+    public long Bytes => isConfirmedPromptly ? _credit.Limit : settings.InFlightBytesMax;
 
     /// <summary>The share of the window that is on the path, and so delays nothing.</summary>
-    public long PathBytes => _roundTripMicros == long.MaxValue ? 0 : _window.Bytes * PathMicros / (PathMicros + QueueMicros);
+    public long PathBytes => _roundTripMicros == long.MaxValue ? 0 : _credit.Limit * PathMicros / (PathMicros + QueueMicros);
 
     /// <summary>A larger item is sent in parts.</summary>
     public int WholeBytesMax => (int)Math.Min(PeerItem.WholeBytesMax, Bytes / 2);
@@ -36,7 +40,7 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
 
     public void Reset()
     {
-        _window.Reset();
+        _credit.Reset();
         _probe = default;
     }
 
@@ -44,9 +48,8 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     public void Sent(long sent, long confirmed, long now)
     {
         if (_probe.End == 0) _probe = (sent, now);
-
-        // The last bytes may stay unconfirmed until a heartbeat, so the timing does not wait for them.
-        _window.FilledOnPath(sent - confirmed, sent - ConfirmBytes + 1, now);
+        _credit.RepayTo(confirmed, now);
+        _credit.Spend(sent - _credit.Spent, now);
     }
 
     public void Confirmed(long confirmed, long now)
@@ -54,13 +57,13 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
         if (_probe.End > 0 && confirmed >= _probe.End)
         {
             // The smallest window builds no queue, so a longer delay there means a longer path.
-            _roundTripMicros = Math.Min(now - _probe.SentAt, _window.Bytes == BytesMin ? long.MaxValue : _roundTripMicros);
+            _roundTripMicros = Math.Min(now - _probe.SentAt, _credit.Limit == BytesMin ? long.MaxValue : _roundTripMicros);
             _probe = default;
         }
 
         // A long path would take dozens of round trips to fill. So the window grows by half while there is no sign of a queue.
-        bool isFree = _window.WaitedMicros(now) < PathMicros + QueueMicros / 4;
-        if (_roundTripMicros != long.MaxValue) _window.BudgetMicros = PathMicros + Math.Max(QueueMicros, isFree ? PathMicros / 2 : 0);
-        _window.Drained(confirmed, now);
+        bool isFree = _credit.WaitedMicros(now) < PathMicros + QueueMicros / 4;
+        if (_roundTripMicros != long.MaxValue) _credit.BudgetMicros = PathMicros + Math.Max(QueueMicros, isFree ? PathMicros / 2 : 0);
+        _credit.RepayTo(confirmed, now);
     }
 }

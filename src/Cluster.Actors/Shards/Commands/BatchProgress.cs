@@ -12,6 +12,9 @@ internal struct BatchProgress
     /// <summary>The batch needed a disk read, so later batches of its connection may complete first.</summary>
     public bool IsLate;
 
+    /// <summary>A link has broken under the batch. From then on, waiting for a link no longer restarts its time-out.</summary>
+    public bool HasLostLink;
+
     /// <summary>The GETs before this index count as hits or misses already. An MGET may start again (C35).</summary>
     public int CountedGets;
 

@@ -15,9 +15,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
     private const int RoundTripTimeouts = 8;
 
     private readonly Queue<(Lsn Last, int PartOffset, long Sent)> _replies = new();
-    private readonly DelayWindow _limit = new(Math.Max(2, settings.AnswerBytesMax / 4), settings.WindowBytesMax, 0);
-    private long _sent;
-    private long _confirmed;
+    private readonly Credit _credit = new(Math.Max(2, settings.AnswerBytesMax / 4), settings.WindowBytesMax, 0);
     private long _roundTripMicros;
     private long _roundTripAt = MemberProgress.NeverSent;
 
@@ -30,18 +28,18 @@ internal sealed class PullWindow(ReplicaSettings settings)
     private bool _isOpen;
 
     /// <summary>Whether the next records may be sent without a pull.</summary>
-    public bool HasRoom => _isOpen && _reading == 0 && _sent - _confirmed < _limit.Bytes && (_isBehind || IsLong);
+    public bool HasRoom => _isOpen && _reading == 0 && _credit.HasRoom && (_isBehind || IsLong);
 
     private bool IsLong => _roundTripMicros >= LongPathMicros;
 
     /// <summary>A long link opens slowly. A reply of the full size would take it so many round trips that the pull times out.</summary>
-    public int Fit(int bytes) => IsLong && settings.AllowsLevel7() ? (int)Math.Min(bytes, _limit.Bytes / 2) : bytes;
+    public int Fit(int bytes) => IsLong && settings.AllowsLevel7() ? (int)Math.Min(bytes, _credit.Limit / 2) : bytes;
 
     public void Echoed(long stamp, long now)
     {
         if (now - stamp > _roundTripMicros && now - _roundTripAt < RoundTripTimeouts * settings.ElectionTimeoutMicros) return;
         (_roundTripMicros, _roundTripAt) = (Math.Max(0, now - stamp), now);
-        _limit.BudgetMicros = _roundTripMicros + Math.Min(_roundTripMicros, settings.HeartbeatMicros);
+        _credit.BudgetMicros = _roundTripMicros + Math.Min(_roundTripMicros, settings.HeartbeatMicros);
     }
 
     /// <summary>Confirms the replies before the pull. Returns false if a later one is on its way, so that the pull needs none.</summary>
@@ -50,10 +48,11 @@ internal sealed class PullWindow(ReplicaSettings settings)
     {
         var position = (pull.After, pull.PartOffset);
         _isOpen = pull.Continues;
+        long confirmed = _credit.Spent - _credit.Owed;
         while (_replies.TryPeek(out var reply) && (!_isOpen || position.CompareTo((reply.Last, reply.PartOffset)) >= 0))
-            _confirmed = _replies.Dequeue().Sent;
-        if (_isOpen) _limit.Drained(_confirmed, now);
-        else _limit.Reset();
+            confirmed = _replies.Dequeue().Sent;
+        _credit.RepayTo(confirmed, now);
+        if (!_isOpen) _credit.Reset();
         if (_isOpen && (_replies.Count > 0 || (_reading != 0 && position == end))) return false;
         _reading = 0;
         return true;
@@ -69,8 +68,8 @@ internal sealed class PullWindow(ReplicaSettings settings)
     {
         if (answer.SentAt != _reading) return false;
         (_reading, _isBehind) = (0, answer.Last < answer.Head);
-        _replies.Enqueue((answer.Last, answer.NextPartOffset, _sent += bytes));
-        _limit.FilledOnPath(_sent - _confirmed, _sent, now);
+        _credit.Spend(bytes, now);
+        _replies.Enqueue((answer.Last, answer.NextPartOffset, _credit.Spent));
         return true;
     }
 }

@@ -42,6 +42,9 @@ internal sealed class HeldBatch(CommandBatch batch)
     public bool MayBeDeferred =>
         batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.MayBeAppended));
 
+    /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
+    public bool IsRetryOfPipeline => batch is { MayBeAppended: true, IsExplicit: false, Allowance.IsPresent: true };
+
     public void Advance(in Evaluation evaluation)
     {
         if (evaluation.Next > Next) Attempts = 0;

@@ -83,7 +83,8 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         EndChain(batch);
     }
 
-    private void EndChain(CommandBatch batch)
+    /// <summary>From now on, the batches of its chain are deferred instead of being begun.</summary>
+    public void EndChain(CommandBatch batch)
     {
         if (!_ended.Add(ChainOf(batch))) return;
         _endedInOrder.Enqueue(ChainOf(batch));

@@ -216,7 +216,8 @@ internal sealed class BatchExecutor(
 
         _evaluating = null;
         LogScriptLines();
-        if (batch.ArgumentsAt is not null && largeRecords.Note(batch, from, evaluation.Next)) throttle.SentAhead();
+        if (batch.ArgumentsAt is not null && largeRecords.Note(batch, from, evaluation.Next))
+            throttle.Credit.SentAhead(context.Store.Log.AppendedBytes);
         return evaluation;
     }
 
@@ -326,9 +327,16 @@ internal sealed class BatchExecutor(
 
     private void ResumeLane(object lane)
     {
-        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch)
-            && (!held.Batch.HasWrite || throttle.MayWrite()))
-            if (Resume(held, finished: null) == Need.Log) return;
+        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch))
+        {
+            bool isThrottled = held.Batch.HasWrite && !throttle.MayWrite();
+            if (isThrottled && !held.IsRetryOfPipeline) return;
+
+            // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.
+            if (isThrottled) evaluator.Limiter.EndChain(held.Batch);
+            if (isThrottled && held.Next > 0) DeferRest(held);
+            else if (Resume(held, finished: null) == Need.Log) return;
+        }
     }
 
     /// <param name="finished">The result of its next command, if that has run on a worker.</param>

@@ -8,9 +8,8 @@ internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
 {
     private const long BytesMin = 256L << 10, BytesMax = 32L << 20;
 
-    private readonly DelayWindow _window = new(BytesMin, BytesMax, (long)settings.WriteTimeout.TotalMicroseconds / 10);
+    private readonly Credit _credit = new(BytesMin, BytesMax, (long)settings.WriteTimeout.TotalMicroseconds / 10);
     private readonly MonotonicClock _clock = new(time);
-    private long _entered;
     private long _left;
     private long _requestsLeft;
     private long _fullAt = long.MinValue;
@@ -21,17 +20,16 @@ internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
     /// <summary>The timeout of a batch that had to wait for room starts again, as that of a value that was sent ahead.</summary>
     public bool TryEnter(CommandBatch batch, int bytes)
     {
-        long left = Volatile.Read(ref _left), now = _clock.Now;
-        _window.Drained(left, now);
-        _window.Filled(_entered - left, _entered, now);
-        if (_entered - left >= _window.Bytes)
+        long now = _clock.Now;
+        _credit.RepayTo(Volatile.Read(ref _left), now);
+        if (!_credit.HasRoom)
         {
             _fullAt = now;
             return false;
         }
 
-        if (batch.Progress.SubmittedAt <= _fullAt && !batch.MayBeAppended) batch.Progress.SubmittedAt = now;
-        _entered += bytes;
+        if (batch.Progress.SubmittedAt <= _fullAt && !batch.MayBeAppended && !batch.Progress.HasLostLink) batch.Progress.SubmittedAt = now;
+        _credit.Spend(bytes, now);
         return true;
     }
 

@@ -9,7 +9,8 @@ namespace Cluster.Actors.Shards;
 /// F1 Batches are sent in the order of submission. When a stream ends, those that may be repeated are queued again in order.
 /// F2 A stream is bound to one leader in one term.
 /// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome. The timeout starts again
-/// while the batch waits in a working link, or the leader reports progress. A lost reply is older than any batch that the leader names.
+/// while the batch waits in a link that has not broken under it, or the leader reports progress. A lost reply is older than any batch that
+/// the leader names.
 /// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
 /// long replies, because the session table does not keep them.
 /// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
@@ -207,6 +208,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     {
         if (_broken == peer) _broken = Guid.Empty;
         if (peer != (_drain?.Leader ?? _leader) || _inFlight.Count == 0) return;
+        for (int i = 0; i < _inFlight.Count; i++) _inFlight[i].Batch.Progress.HasLostLink = true;
         EndStream();
         Pump();
     }
@@ -221,7 +223,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         }
 
         if (_inFlight.Count > 0 && _leader != _broken && now - _inFlight[0].Batch.Progress.SubmittedAt >= _timeoutMicros / 4)
-            RestartTimeouts(_backlog.RequestsLeft + 1, now);
+            RestartTimeouts(_backlog.RequestsLeft + 1, now, isInLink: true);
         while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
         if (now >= _drain?.EndsAt) EndStream();
         if (now >= _restartAt) _isPaced = false;
@@ -244,9 +246,10 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         _doubts.GiveUpAll();
     }
 
-    private void RestartTimeouts(long firstNumber, long now)
+    private void RestartTimeouts(long firstNumber, long now, bool isInLink = false)
     {
-        for (int i = _inFlight.Count - 1; i >= 0 && _inFlight[i].Number >= firstNumber; i--) _inFlight[i].Batch.Progress.SubmittedAt = now;
+        for (int i = _inFlight.Count - 1; i >= 0 && _inFlight[i].Number >= firstNumber; i--)
+            if (!isInLink || !_inFlight[i].Batch.Progress.HasLostLink) _inFlight[i].Batch.Progress.SubmittedAt = now;
     }
 
     private void BeginDrain()

@@ -12,7 +12,7 @@ namespace Cluster.Actors.Shards;
 /// It also moves leadership off a node that is leaving, has a full disk, or has a higher penalty than another voter.
 /// </summary>
 internal sealed class PlacementDriver(
-    ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, LeadershipThrottle throttle)
+    ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, SemaphoreSlim throttle)
 {
     private const long RetryMicros = 200_000;
 
@@ -100,7 +100,7 @@ internal sealed class PlacementDriver(
 
     public void EndTransfer()
     {
-        if (_holdsThrottle) throttle.Leave();
+        if (_holdsThrottle) throttle.Release();
         _holdsThrottle = false;
     }
 
@@ -218,7 +218,7 @@ internal sealed class PlacementDriver(
     /// <summary>Returns false if the node already has too many transfers in progress.</summary>
     private bool TryTransfer(Guid target, long now)
     {
-        if (!throttle.TryEnter()) return false;
+        if (!throttle.Wait(0)) return false;
         _holdsThrottle = true;
         if (transfer.Begin(target, TransferReason.Requested, now) != TransferVerdict.Started) EndTransfer();
         return true;

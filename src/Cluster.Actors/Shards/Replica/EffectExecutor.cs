@@ -65,7 +65,7 @@ internal sealed class EffectExecutor(
         _leadership.End();
         parts.Sender.EndLeadership();
         parts.Placement.EndTransfer();
-        parts.Throttle.EndLeadership(now);
+        parts.Throttle.Credit.EndLeadership();
         parts.Transfer.EndLeadership(loss);
         proxy.Receiver.StopLeading();
         // Replies whose conditions are already met still leave as successes.

@@ -12,7 +12,7 @@ internal sealed class ReplicaParts
     {
         var (shard, store, options, mailbox, journal) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Journal);
         Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
-        Throttle = new WriteThrottle(context, options.WalKeepBytes);
+        Throttle = new WriteThrottle(context, new WriteCredit(services.Settings, services.Transfers.BacklogShares), options.WalKeepBytes);
         var gate = new DataGate(store, shard, services.Directory.Shares);
         MoveGate = new MoveGate(shard, store, services.Router) { NamesKeys = services.AllowsLevel8 };
         var evaluator = new CommandEvaluator(
@@ -21,7 +21,7 @@ internal sealed class ReplicaParts
             Journal = journal,
             Events = Events,
             MayWrite = Throttle.MayWrite,
-            BurstBytes = services.Settings.BacklogBytesMin,
+            BurstBytes = services.Settings.BacklogBytesMin / WriteCredit.Shares,
             Router = services.Router,
             Move = MoveGate,
             StepsMax = services.Settings.ActorStepsMax,
@@ -65,13 +65,13 @@ internal sealed class ReplicaParts
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(context, services.Hybrid, Parking);
 
-        Meter = new ResyncMeter(context, Source, Throttle, services.Transfers.Throttle);
+        Meter = new ResyncMeter(context, Source, Throttle.Credit, services.Transfers.Throttle);
         Policies = new PolicyCheck(context);
         ColdReads = new ColdReads(context, Waiting);
         Executor = new BatchExecutor(context, evaluator, Waiting, ColdReads, Throttle, Policies, largeRecords, MoveGate);
         Reads = new LocalReads(context, evaluator, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking, MoveGate);
         Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Executor, proxy.Receiver);
-        Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.LeadershipThrottle);
+        Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.Leaderships);
         Membership = new Membership(context, Waiting, Parking, executeEffects);
         Moves = new MoveKeeper(context, MoveGate, Waiting, Executor, proxy.Blocked, Registry);
         var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked, Moves);

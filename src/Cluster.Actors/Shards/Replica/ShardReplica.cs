@@ -117,7 +117,7 @@ internal sealed class ShardReplica
     public void Close()
     {
         long now = _context.Clock.Now;
-        _parts.Meter.Publish(now);
+        _parts.Meter.Publish();
         _parts.Source.Dispose();
         _parts.Resync.Close();
         _parts.Receiver.DropParts();

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Shards;
@@ -12,7 +13,11 @@ public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers =
 
     public CopyThrottle Throttle { get; } = new(time, bytesPerSecond);
 
-    internal LeadershipThrottle LeadershipThrottle { get; } = new(atOnceMax: 8);
+    /// <summary>Limits the concurrent automatic leadership transfers. Each pauses a shard for some milliseconds.</summary>
+    internal SemaphoreSlim Leaderships { get; } = new(8);
+
+    /// <summary>Belongs to the node's <see cref="WriteCredit"/>s.</summary>
+    internal StrongBox<int> BacklogShares { get; } = new();
 
     public void Dispose() => Workers.Dispose();
 }

@@ -155,16 +155,14 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    /// <summary>The transfer with the most bytes left; null if none is active (ResyncThrottle.B1).</summary>
+    /// <summary>Of the transfers that may slow writes, the one with the most bytes left. Null if there is none.</summary>
     public TransferPace? PaceAt(long now)
     {
         TransferPace? slowest = null;
         foreach (var session in _sessions)
         {
-            if (session.Lease is not { Pin.IsRevoked: false } lease || session.BytesLeft == 0 || now - session.HeardAt > PaceSilenceMicros)
-                continue;
-            if (slowest?.BytesLeft >= session.BytesLeft) continue;
-            long held = lease.Pin.BytesHeld;
+            if (!MaySlowWrites(session, now) || slowest?.BytesLeft >= session.BytesLeft) continue;
+            long held = session.Lease!.Pin.BytesHeld;
             slowest = new TransferPace(session.BytesLeft, held < keepBytes / 2 ? long.MaxValue : keepBytes - held);
         }
 
@@ -176,6 +174,10 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         foreach (var session in _sessions) session.End();
         _sessions.Clear();
     }
+
+    /// <summary>The only way in which a replica outside the fastest majority can slow writes.</summary>
+    private static bool MaySlowWrites(SnapshotSession session, long now) =>
+        session is { Lease.Pin.IsRevoked: false, BytesLeft: > 0 } && now - session.HeardAt <= PaceSilenceMicros;
 
     private SnapshotSession? Find(Guid node)
     {

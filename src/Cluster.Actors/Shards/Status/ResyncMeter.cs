@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>Publishes what resyncs of other replicas cost this one, and reports the client load to the node's copy throttle.</summary>
-internal sealed class ResyncMeter(ReplicaContext context, SnapshotSource source, WriteThrottle writes, CopyThrottle copies)
+internal sealed class ResyncMeter(ReplicaContext context, SnapshotSource source, WriteCredit writes, CopyThrottle copies)
 {
     private long _reportedAt;
     private long _bytesSent;
@@ -15,17 +15,17 @@ internal sealed class ResyncMeter(ReplicaContext context, SnapshotSource source,
         context.Cell.SnapshotsSent = source.Count;
         if (now - _reportedAt < ReplicaRegistry.PublishMicros) return;
         _reportedAt = now;
-        Publish(now);
+        Publish();
         long appended = context.Store.Log.AppendedBytes;
         copies.Note(commands - _commands, appended - _appended);
         (_commands, _appended) = (commands, appended);
     }
 
-    public void Publish(long now)
+    public void Publish()
     {
         long sent = source.BytesSent;
         context.Cell.Resyncs.Sent(sent - _bytesSent, source.Served - _served);
         (_bytesSent, _served) = (sent, source.Served);
-        context.Cell.Resyncs.Throttled(writes.BytesPerSecond, writes.ThrottledMicros(now));
+        context.Cell.Resyncs.Throttled(writes.BytesPerSecond, writes.ThrottledMicros);
     }
 }

@@ -23,12 +23,11 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
 
     private readonly Lock _gate = new();
     private readonly MonotonicClock _clock = new(time);
+    private readonly Credit _credit = new(BurstBytes, BurstBytes, budgetMicros: 0);
     private long _windowSince;
     private long _windowCommands;
     private long _windowBytes;
     private double _rate = limit > 0 ? limit : double.PositiveInfinity;
-    private double _tokens = BurstBytes;
-    private long _filledAt;
     private double _growth;
 
     /// <summary>The operator has set a limit. It also applies to copies from the log.</summary>
@@ -66,23 +65,14 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
     /// <summary>Takes that many bytes, or returns the time until they are available.</summary>
     public bool TryTake(int bytes, out long waitMicros)
     {
-        waitMicros = 0;
         lock (_gate)
         {
             long now = _clock.Now;
             Turn(now);
-            if (double.IsPositiveInfinity(_rate)) return true;
-            _tokens = Math.Min(BurstBytes, _tokens + (now - _filledAt) * _rate / 1e6);
-            _filledAt = now;
-            if (_tokens <= 0)
-            {
-                waitMicros = Math.Max(1_000, (long)((bytes - _tokens) / _rate * 1e6));
-                return false;
-            }
-
-            // The balance may go negative, so that a large chunk does not wait forever.
-            _tokens -= bytes;
-            return true;
+            _credit.RepayAtRate(_rate, now);
+            waitMicros = _credit.HasRoom ? 0 : Math.Max(1_000, (long)((_credit.Owed + bytes - _credit.Limit) / _rate * 1e6));
+            if (waitMicros == 0) _credit.Spend(bytes, now);
+            return waitMicros == 0;
         }
     }
 
@@ -91,7 +81,11 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
 
     public void Spend(int bytes)
     {
-        lock (_gate) _tokens -= bytes;
+        lock (_gate)
+        {
+            _credit.RepayAtRate(_rate, _clock.Now);
+            _credit.Spend(bytes, _clock.Now);
+        }
     }
 
     private void Turn(long now)
@@ -100,12 +94,10 @@ public sealed class CopyThrottle(TimeProvider time, long limit = 0)
         if (elapsed < WindowMicros) return;
         double commands = _windowCommands * 1e6 / elapsed;
         _growth = _windowBytes * 1e6 / elapsed;
-        bool wasFree = double.IsPositiveInfinity(_rate);
         _rate = commands < QuietCommandsPerSecond && _growth < FloorBytesPerSecond / 8.0
             ? double.PositiveInfinity
             : Math.Max(FloorBytesPerSecond, _growth * GrowthFactor);
         if (limit > 0) _rate = Math.Min(_rate, limit);
-        if (wasFree) (_tokens, _filledAt) = (0, now);
         _windowSince = now;
         _windowCommands = _windowBytes = 0;
     }

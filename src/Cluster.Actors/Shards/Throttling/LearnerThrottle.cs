@@ -12,57 +12,34 @@ internal sealed class LearnerThrottle(CopyThrottle throttle)
     /// <summary>A smaller gain counts as ordinary replication.</summary>
     private const int GainMin = 64 << 10;
 
-    private readonly List<Copy> _copies = [];
+    /// <summary>For each learner, the log's growth that has paid for earlier replies, and whether the last one has gained.</summary>
+    private readonly Dictionary<Guid, (long Appended, bool Gains)> _copies = [];
 
-    private sealed class Copy(Guid to, long appended)
-    {
-        public Guid To { get; } = to;
-
-        /// <summary>How much the log had grown at the last answer.</summary>
-        public long Appended { get; set; } = appended;
-
-        /// <summary>Bytes that clients have written since the copy began and that the learner has not received yet.</summary>
-        public long Free { get; set; }
-
-        public bool Gains { get; set; }
-
-        public Effect Answer { get; set; }
-
-        public long AnswerAt { get; set; } = long.MaxValue;
-    }
+    private readonly List<(long At, Effect Answer)> _held = [];
 
     /// <summary>When <see cref="TryTakeDue"/> has something.</summary>
-    public long DueAt
-    {
-        get
-        {
-            long due = long.MaxValue;
-            foreach (var copy in _copies) due = Math.Min(due, copy.AnswerAt);
-            return due;
-        }
-    }
+    public long DueAt => _held.Count == 0 ? long.MaxValue : _held.Min(static held => held.At);
 
     /// <summary>Returns true if the reply is delayed. It replaces an earlier delayed reply to the same learner.</summary>
     public bool TryHold(in Effect answer, long now)
     {
-        if (Find(answer.To) is not { } copy) return false;
-        copy.AnswerAt = long.MaxValue;
-        if (!copy.Gains || throttle.HasRoom(out long wait)) return false;
-        (copy.Answer, copy.AnswerAt) = (answer, now + wait);
+        if (_held.Count > 0) Drop(answer.To);
+        if (!_copies.GetValueOrDefault(answer.To).Gains || throttle.HasRoom(out long wait)) return false;
+        _held.Add((now + wait, answer));
         return true;
     }
 
     public bool TryTakeDue(long now, out Effect answer)
     {
-        foreach (var copy in _copies)
+        answer = default;
+        for (int i = 0; i < _held.Count; i++)
         {
-            if (now < copy.AnswerAt) continue;
-            copy.AnswerAt = long.MaxValue;
-            answer = copy.Answer;
+            if (now < _held[i].At) continue;
+            answer = _held[i].Answer;
+            _held.RemoveAt(i);
             return true;
         }
 
-        answer = default;
         return false;
     }
 
@@ -72,28 +49,23 @@ internal sealed class LearnerThrottle(CopyThrottle throttle)
     public void Sent(Guid to, int bytes, long appended)
     {
         if (!throttle.IsLimited) return;
-        if (Find(to) is not { } copy) _copies.Add(copy = new Copy(to, appended));
-        long free = copy.Free + appended - copy.Appended;
-        int gained = (int)Math.Max(0, bytes - free);
-        (copy.Appended, copy.Free, copy.Gains) = (appended, Math.Max(0, free - bytes), gained >= GainMin);
-        throttle.Spend(gained);
+        long used = _copies.TryGetValue(to, out var copy) ? copy.Appended : appended;
+        int free = (int)Math.Clamp(appended - used, 0, bytes);
+        _copies[to] = (used + free, bytes - free >= GainMin);
+        throttle.Spend(bytes - free);
     }
 
     /// <summary>It is a voter now.</summary>
     public void End(Guid to)
     {
-        if (Find(to) is { } copy) _copies.Remove(copy);
+        if (_copies.Remove(to)) Drop(to);
     }
 
-    public void Clear() => _copies.Clear();
-
-    private Copy? Find(Guid to)
+    public void Clear()
     {
-        foreach (var copy in _copies)
-        {
-            if (copy.To == to) return copy;
-        }
-
-        return null;
+        _copies.Clear();
+        _held.Clear();
     }
+
+    private void Drop(Guid to) => _held.RemoveAll(held => held.Answer.To == to);
 }

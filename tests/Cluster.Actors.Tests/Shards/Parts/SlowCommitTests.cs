@@ -106,6 +106,24 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
     }
 
     [Fact]
+    public void A_forward_times_out_in_the_queue_of_a_link_that_keeps_breaking()
+    {
+        var sender = Forward(batches: 0);
+        var batch = Batch(CommandKind.Set, "key"u8, "value"u8);
+        batch.Stamp = new SessionStamp(Self, 1);
+        sender.Enqueue(batch);
+        for (int second = 1; second <= 5; second++)
+        {
+            Assert.Empty(Replies);
+            sender.LinkBroken(Second);
+            sender.LinkRestored(Second);
+            sender.Tick(Now + second * 1_000_000);
+        }
+
+        Assert.StartsWith("UNKNOWN", Assert.Single(Replies));
+    }
+
+    [Fact]
     public void A_repeated_pull_gets_no_second_copy_of_records_that_wait_in_the_link()
     {
         Lead();

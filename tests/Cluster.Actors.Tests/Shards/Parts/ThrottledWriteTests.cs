@@ -1,4 +1,6 @@
 using Cluster.Actors.Shards;
+using Cluster.Storage;
+using Cluster.Storage.Sessions;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -40,6 +42,44 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
         Commit();
         Assert.Equal(2001, batch.ReplyTo(0).Integer);
         Assert.True(batch.IsDeferred(1));
+    }
+
+    [Fact]
+    public void A_held_write_wakes_the_shard_when_a_commit_makes_room()
+    {
+        BeginAppends();
+        EndTurn();
+        Posted.Clear();
+        Commit();
+        Assert.Contains(Wake.Instance, Posted);
+    }
+
+    [Fact]
+    public void A_throttled_retry_gets_the_replies_of_what_was_applied_and_the_rest_goes_back_to_its_connection()
+    {
+        Lead();
+        var session = SessionId.Create(Node.Services.Hybrid.Now, 7);
+        Parts.Executor.Execute(Append(sequence: 1, isRetry: false));
+        Parts.Executor.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
+        var last = Store.LastLsn;
+        CommandBatch[] retries = [.. Enumerable.Range(1, 3).Select(sequence => Append(sequence, isRetry: true))];
+        foreach (var retry in retries) Parts.Executor.Execute(retry);
+
+        Parts.Executor.Tick(Now);
+        Assert.Empty(Replies);
+        Commit();
+
+        Assert.Equal(1, retries[0].ReplyTo(0).Integer);
+        Assert.Equal([false, true, true], retries.Select(retry => retry.HasDeferred));
+        Assert.Equal(last, Store.LastLsn);
+
+        CommandBatch Append(int sequence, bool isRetry)
+        {
+            var batch = Batch(CommandKind.Append, "key"u8, "x"u8);
+            (batch.Stamp, batch.MayBeAppended) = (new SessionStamp(session, sequence), isRetry);
+            batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
+            return batch;
+        }
     }
 
     [Fact]

@@ -180,7 +180,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
             await _keeper.MergeAsync(Archiving().ToHashSet(), cancellation).ConfigureAwait(false);
             await _keeper.DeleteSupersededAsync(cancellation).ConfigureAwait(false);
-            await _context!.SkipDeletedAsync(cancellation).ConfigureAwait(false);
+            await SkipDeletedAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -237,7 +237,17 @@ public sealed class NodeArchiver : IAsyncDisposable
             }
         }
 
-        await _context.SkipDeletedAsync(cancellation).ConfigureAwait(false);
+        await SkipDeletedAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>First awaits an upload that is under way, because its tail may have a lower sequence than a deleted one.</summary>
+    private async Task SkipDeletedAsync(CancellationToken cancellation)
+    {
+        if (_context!.Store is not TailSkippingStore store)
+            return;
+        await _tailRound.WaitAsync(cancellation).ConfigureAwait(false);
+        _tailRound.Release();
+        await store.SkipDeletedAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Archives a snapshot that the shard's owner has begun. If the shard needs a new chain, it starts there.</summary>

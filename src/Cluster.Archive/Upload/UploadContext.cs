@@ -76,10 +76,6 @@ internal sealed class UploadContext
                 "the lease is not held: another process archives for this node, or the store has been unreachable for too long");
     }
 
-    /// <summary>Completes the deletions of tails that the bucket has denied.</summary>
-    public Task SkipDeletedAsync(CancellationToken cancellation) =>
-        (Store as TailSkippingStore)?.SkipDeletedAsync(cancellation) ?? Task.CompletedTask;
-
     /// <summary>Deletes the side object first: orphaned content is harmless, but a side object without content is damage.</summary>
     public async Task DeleteAsync(ArchiveObject value, CancellationToken cancellation)
     {

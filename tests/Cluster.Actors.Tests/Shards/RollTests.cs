@@ -43,6 +43,23 @@ public sealed class RollTests
         Assert.Equal(RollVerdict.Wait, Judge(InDoubt(2, 1), Intact(9, 2), Vacant));
     }
 
+    [Fact]
+    public void A_reader_with_more_than_the_only_voter_continues_unless_that_has_lost_its_folder()
+    {
+        Assert.Equal(RollVerdict.Continue, JudgeAsReader(InDoubt(2, 1).Item1));
+        Assert.Equal(RollVerdict.NeedsOperator, JudgeAsReader(Lost.Item1));
+        Assert.Equal(RollVerdict.Wait, JudgeAsReader(InDoubt(9, 1).Item1));
+
+        static RollVerdict JudgeAsReader(Standing voter)
+        {
+            var configuration = new Configuration(Lsn.None, [new Member(Nodes[1], 1)], [new Member(Nodes[0], 1)]);
+            var call = new RollCallMessage(RollCallKind.Answer, 1, Intact(9, 1).Item1, [], [.. Nodes[..2]]);
+            var roll = new Roll(Nodes[0], configuration, call);
+            roll.Add(Nodes[1], call with { Standing = voter });
+            return roll.Judge();
+        }
+    }
+
     private static (Standing, int) Intact(long last, int voters) => (new(Holding.Log, new(1), 1, new(1), new(last)), voters);
 
     private static (Standing, int) InDoubt(long last, int voters, bool accepts = false) =>

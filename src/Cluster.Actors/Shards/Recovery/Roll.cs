@@ -34,9 +34,10 @@ internal sealed class Roll(Guid self, Configuration configuration, RollCallMessa
             .Union(_answers.Keys.Where(node => StandingOf(node).IsInDoubt && !IsReplaced(node))).Count() < configuration.Majority
         && Standings.All(standing => standing.Holding != Holding.LostOnlyFolder);
 
-    /// <summary>Like a node alone, it has no other copy to wait for.</summary>
-    private bool IsOnlyCopy =>
-        configuration.Voters is [var only] && only.Node == self && !_answers.Keys.Any(node => node != self && StandingOf(node).IsInDoubt);
+    /// <summary>The only voter continues like a node alone. A reader that has more than its log does so in its place.</summary>
+    private bool IsOnlyCopy => configuration.Voters is [var only]
+        && (only.Node == self || (configuration.IsReader(self) && StandingOf(only.Node).Holding == Holding.Log))
+        && !_answers.Keys.Any(node => node != self && node != only.Node && StandingOf(node).IsInDoubt);
 
     public void Add(Guid node, RollCallMessage answer) => _answers[node] = answer;
 

@@ -35,6 +35,8 @@ public sealed partial record TopologyContent
 
     public bool HasLeft(Guid node) => Life?.Left.Contains(node) == true;
 
+    internal bool HasLostVoter => Life?.Left.Length > (ReadersLeft ?? 0);
+
     public bool IsPinned(int shard) => Life?.Pinned.Contains(shard) == true;
 
     /// <summary>
@@ -124,6 +126,7 @@ public sealed partial record TopologyContent
             Epoch = Epoch + 1,
             Nodes = Nodes.RemoveAll(n => n.Id == node),
             Readers = Readers?.RemoveAll(reader => reader.Node == node),
+            ReadersLeft = (ReadersLeft ?? 0) + (IsReader(node) ? 1 : 0),
             Life = life with { Marks = life.Marks.RemoveAll(m => m.Node == node), Left = life.Left.Add(node) },
         };
     }

@@ -92,6 +92,10 @@ public sealed partial record TopologyContent(
     [AddedField]
     internal ImmutableArray<Reader>? Readers { get; init => field = value is { IsEmpty: false } ? value : null; }
 
+    /// <summary>How many of <see cref="MembershipHistory.Left"/> were readers. Null if none.</summary>
+    [AddedField]
+    internal int? ReadersLeft { get; init => field = value is > 0 ? value : null; }
+
     internal ShardMap Map => Layout?.Map ?? InitialMaps.GetOrAdd(ShardCount, ShardMap.Initial);
 
     /// <summary>The shards of the first topology. Links compare it.</summary>
@@ -166,7 +170,7 @@ public sealed partial record TopologyContent(
         if (SharedConfig is not null) format = SharedConfigFormat;
         if (Layout is not null) format = LayoutFormat;
         if (IsStandalone is not null || SnapshotOrderedAt is not null || RestoredFrom is not null) format = StateFormat;
-        if (Readers is not null) format = ReadersFormat;
+        if (Readers is not null || ReadersLeft is not null) format = ReadersFormat;
         to.U8(format);
         to.Guid(ClusterId);
         to.I64(Epoch);
@@ -198,7 +202,12 @@ public sealed partial record TopologyContent(
             if (IsStandalone is { } isStandalone) to.Bool(isStandalone);
             to.I64(SnapshotOrderedAt ?? 0);
             to.Guid(RestoredFrom ?? Guid.Empty);
-            if (Readers is { } readers) Reader.Write(to, readers);
+            if (format >= ReadersFormat)
+            {
+                Reader.Write(to, Readers ?? []);
+                to.I32(ReadersLeft ?? 0);
+            }
+
             to.Bool(Layout is not null);
         }
 
@@ -246,6 +255,7 @@ public sealed partial record TopologyContent(
                 SnapshotOrderedAt = from.I64() is not 0 and var time ? time : null,
                 RestoredFrom = from.Guid() is var cluster && cluster != Guid.Empty ? cluster : null,
                 Readers = version >= ReadersFormat ? Reader.ReadAll(ref from) : null,
+                ReadersLeft = version >= ReadersFormat ? from.I32() : null,
             };
             if (!from.Bool()) return content;
         }

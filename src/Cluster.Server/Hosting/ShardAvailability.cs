@@ -42,7 +42,11 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     /// <summary>Why a READONLY read may fail here; null if each shard has a leader in reach, or a whole copy on this node.</summary>
     /// <param name="takesAnyAge">No limit on staleness is configured.</param>
     public string? ReadProblem(bool takesAnyAge) => Describe("no leader is reachable, and no local copy may be read", Serving, cell =>
-        LacksLeader(cell) && !(takesAnyAge && cell is { IsRunning: true, IsStale: false, CommitLsn: > 0 }));
+        LacksLeader(cell) && !(takesAnyAge && cell is { IsRunning: true, IsStale: false, CommitLsn: > 0 }) && !IsLeftOut(cell));
+
+    /// <summary>This node is a reader of other databases.</summary>
+    private bool IsLeftOut(ShardCell cell) =>
+        node.Topology?.Content is { } content && content.ReaderOf(node.Contact.Self.Id)?.Follows(content.Map, cell.Shard) == false;
 
     /// <summary>The last report covers the moment during a leadership transfer when a replica knows no leader.</summary>
     private bool LacksLeader(ShardCell cell) => (LeaderOf(cell) ?? ReportedLeader(cell)) is not { } leader || IsUnlinked(leader);

@@ -14,18 +14,25 @@ public sealed class ReaderTopologyTests
     private static readonly Guid Far = IdOf(4);
 
     [Fact]
-    public void Format_9_is_stored_and_sent_whole_and_ends_with_the_last_reader()
+    public void Format_9_is_stored_and_sent_whole()
     {
         var content = WithReader(voters: 1, databases: 0b1001);
         Assert.Equal(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "topology-v9.bin")), content.Encode());
         var field = FieldValue.Of(typeof(TopologyContent));
-        foreach (var sent in new[] { content, Moving(content) })
+        foreach (var sent in new[] { content, Moving(content), content.WithoutNode(IdOf(2))! })
         {
             Assert.Equal(sent.Encode(), TopologyContent.Decode(sent.Encode()).Encode());
             Assert.Equal(sent.Encode(), ((TopologyContent)field.Read(field.Write(sent))).Encode());
         }
+    }
 
-        Assert.True(content.WithoutNode(IdOf(2))!.Encode()[0] < 9);
+    [Fact]
+    public void The_removal_of_a_reader_is_no_loss_of_a_voter()
+    {
+        var content = TopologyContent.Decode(WithReader(voters: 3, Reader.AllDatabases).WithoutNode(Far)!.Encode());
+
+        Assert.False(content.HasLostVoter);
+        Assert.True(content.WithoutNode(IdOf(3))!.HasLostVoter);
     }
 
     [Fact]

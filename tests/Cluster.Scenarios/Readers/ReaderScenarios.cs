@@ -31,6 +31,15 @@ public sealed class ReaderScenarios
         string replicaFile = await SqliteApi.ReplicaAsync(first, txid);
         string bookmark = await WriteAsync(first, "forwarded");
         foreach (var reader in readers) await Poll.UntilAsync("it has the bookmark", () => MissesAsync(reader, bookmark));
+        Assert.StartsWith("READONLY", await second.SendAsync("FLUSHALL"), StringComparison.Ordinal);
+        Assert.StartsWith("READONLY", await second.SendAsync("SET", "key:7", "refused"), StringComparison.Ordinal);
+        using (var client = second.Connect())
+        {
+            await client.CallAsync("READWRITE");
+            Assert.True((await client.AnswerAsync("SET", "own", "write")).IsOk);
+            Assert.Equal("write", (await client.AnswerAsync("GET", "own")).Text);
+        }
+
         await Task.WhenAll(cluster.All.Select(voter => voter.KillAsync()));
 
         Assert.Equal("forwarded", await second.SendAsync("GET", "key:7"));
@@ -86,6 +95,7 @@ public sealed class ReaderScenarios
             Assert.Contains($"127.0.0.1:{reader.RespPort}", listed.Items!.Select(item => item.Text));
         }
 
+        await AssertWaitShowsWritesAsync(voter, reader);
         await voter.IsHealthyAsync();
         await Poll.UntilAsync("the status has the lag", async () => await voter.RunAsync("status") is var status
             && status.Contains("reader reader-1: up to date", StringComparison.Ordinal) ? null : status, Poll.ByProcess);
@@ -161,6 +171,19 @@ public sealed class ReaderScenarios
         using var client = node.Connect();
         await client.CallAsync("READONLY");
         for (int i = 0; i < Keys; i++) Assert.Equal(value, (await client.AnswerAsync("GET", $"key:{i}")).Text);
+    }
+
+    private static async Task AssertWaitShowsWritesAsync(Member voter, Member reader)
+    {
+        using RespClient writing = voter.Connect(), reading = reader.Connect();
+        await reading.CallAsync("READONLY");
+        for (int i = 0; i < 20; i++)
+        {
+            Assert.True((await writing.AnswerAsync("SET", "awaited", $"{i}")).IsOk);
+            await Poll.UntilAsync("WAIT counts the reader", async () =>
+                await writing.CallAsync("WAIT", "3", "1000") is { Text: not "3" } no ? $"{no}" : null);
+            Assert.Equal($"{i}", (await reading.AnswerAsync("GET", "awaited")).Text);
+        }
     }
 
     private static Task ShowsAsync(Member node, string pattern, params string[] command) => Poll.UntilAsync(

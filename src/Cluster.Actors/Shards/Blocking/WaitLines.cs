@@ -192,12 +192,16 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
         context.Store.Databases.Find(key) is { Found: true } lookup
         && KeyTags.TypeOf(lookup.Tag) == type && !lookup.IsExpired(clock.Now);
 
-    /// <summary>The other voters and learners that have made that record durable.</summary>
+    /// <summary>The other voters and learners that have made that record durable. A reader must also show it to its clients.</summary>
     private int ReplicasWith(long lsn)
     {
         int count = 0;
         for (int i = 0; i < context.Core.MemberCount; i++)
-            if (context.Core.MemberAt(i).Durable.Value >= lsn) count++;
+        {
+            var view = context.Core.MemberAt(i);
+            if (view.Durable.Value >= lsn && (view.Applied.Value >= lsn || !context.Core.Configuration.IsReader(view.Member.Node))) count++;
+        }
+
         return count;
     }
 

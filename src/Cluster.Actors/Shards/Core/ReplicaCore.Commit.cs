@@ -46,7 +46,12 @@ public sealed partial class ReplicaCore
         }
 
         if (applied > member.Applied && applied <= _last)
+        {
             member.Applied = applied;
+            if (member.IsReader)
+                ProgressVersion++;
+        }
+
         // Only a record of this log counts. Duplicate and late acks change nothing.
         if (durable > member.Durable && durable <= _last && _terms.TermAt(durable) == durableTerm)
         {

@@ -98,6 +98,9 @@ internal static class AdminClient
     public static async Task<RespChannel> OpenRespAsync(string address, string option, CancellationToken cancellation) =>
         (await ReachAsync(address, option, cancellation).ConfigureAwait(false)).Channel;
 
+    /// <summary>Ends the effect of cluster.resp.readonly. If the user may not do that, a reader refuses the writes.</summary>
+    public static void EndReadOnly(RespChannel channel) => channel.Ask("READWRITE");
+
     /// <summary>Checks an address and the credentials. Returns that of the client port, whose scheme holds for all nodes.</summary>
     public static async Task<string> FindClientPortAsync(string address, string option, CancellationToken cancellation)
     {

@@ -72,6 +72,7 @@ internal static class KeyRestore
     private static async Task<RespChannel> OpenAsync(string address, int database, CancellationToken cancellation)
     {
         var channel = await AdminClient.OpenRespAsync(address, "--into", cancellation).ConfigureAwait(false);
+        AdminClient.EndReadOnly(channel);
         string reply = database == 0 ? "+OK" : channel.Send(["SELECT", $"{database}"]);
         if (reply == "+OK") return channel;
         channel.Dispose();

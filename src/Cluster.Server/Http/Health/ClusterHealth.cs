@@ -20,7 +20,7 @@ internal enum HealthState
 /// </summary>
 /// <param name="Replicas">The configured number.</param>
 /// <param name="Shards">The meta shard and all data shards that run.</param>
-/// <param name="HasShrunk">A node has been removed for good.</param>
+/// <param name="HasShrunk">A voter has been removed for good.</param>
 internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts[] Shards, bool HasShrunk = false)
 {
     public static readonly ClusterHealth Starting = new(1, [], []);

@@ -37,8 +37,9 @@ internal sealed record DrainCost(
             .. full.Select(other => $"The disk or memory of {other.Name} is full, and the drain may wait for it."),
         ];
         long bytes = held.Where(shard => shard.Voters.Count(voter => voter.Node.Id != node.Id) < copies).Sum(shard => shard.Bytes);
+        int followed = health.Serving.Count(shard => shard.ReaderOn(node.Id) is not null);
         return new(
-            node.Name, held.Count(shard => shard.Leader?.Id == node.Id), held.Count, bytes, copies, spare,
+            node.Name, held.Count(shard => shard.Leader?.Id == node.Id), held.Count + followed, bytes, copies, spare,
             dropped > 0 || (margin < 0 && held.Count > 0), [.. warnings.OfType<string>()]);
     }
 }

@@ -58,7 +58,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
         var map = shards.Router.Map;
         return new(
             content.Replicas, [.. nodes.Values.Select(one => one.Facts).OrderBy(one => one.Name, StringComparer.Ordinal)],
-            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.Life is { Left.IsEmpty: false }) { Policy = policy };
+            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.HasLostVoter) { Policy = policy };
 
         ShardFacts FactsOf(int shard)
         {

@@ -31,8 +31,6 @@ internal sealed partial class CommandRouter
     {
         bool isOwn = command.Group is CommandGroup.Journal or CommandGroup.Import;
         if (!TryLevel(isOwn ? FeatureLevels.PeerRequests : FeatureLevels.Collections)) return;
-        // A recovery or an import would go wrong on stale data.
-        if (isOwn && session.IsReadOnlyUnasked) session.ReadOnly = session.IsReadOnlyUnasked = false;
         if (JournalCommands.NeedsLevel8(command) && !TryLevel(FeatureLevels.ClusterState)) return;
         if (command.Group == CommandGroup.Journal && Database != 0)
         {

@@ -87,6 +87,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         else if (IsDatabaseMissing(session.LacksDatabase) && open is null && named.NeedsDatabase) FailWithoutDatabase(spec);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (Backend is null && !RunsWhileLoading(spec, named)) FailLoading(spec);
+        else if (services.BeginsReadOnly && RoleReplies.RefusalOfWrite(this, named) is { } refusal) Fail(refusal);
         else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) FailBusy(spec, busy);
         // The shard judges the others. A change of functions must not fail on only some shards.
         else if (named.AddsData && (open is not null || spec.Name == "function") && Backend!.Directory.Shares.IsFull)

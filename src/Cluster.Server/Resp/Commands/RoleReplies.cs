@@ -12,6 +12,19 @@ internal static class RoleReplies
     public static NodeView? OwnReader(RespServices services) =>
         services.Topology.Current.Find(services.NodeId) is { IsReader: true } own ? own : null;
 
+    /// <summary>For cluster.resp.readonly: no client reads stale data after its own write, and no journal recovers from it.</summary>
+    public static string? RefusalOfWrite(CommandRouter router, CommandSpec spec)
+    {
+        var session = router.Session;
+        bool isJournal = spec.Group == CommandGroup.Journal;
+        if (!session.ReadOnly || !(isJournal || spec.HasAny(CommandTraits.Write))) return null;
+        if (!isJournal && OwnReader(router.Services) is not null)
+            return "READONLY You can't write against a read only replica. Send READWRITE first"
+                + (spec.Group == CommandGroup.Scripting ? ", or use the command that ends in _RO" : "");
+        if (session.IsReadOnlyUnasked) session.ReadOnly = session.IsReadOnlyUnasked = false;
+        return null;
+    }
+
     /// <summary>The sum of the LSNs that a node has applied.</summary>
     public static long OffsetOf(TopologyView view, NodeView node) => view.ReplicasOn(node.Id).Sum(replica => replica.AppliedLsn);
 
@@ -71,7 +84,7 @@ internal static class RoleReplies
         line("master_sync_in_progress", view.Primary is not null && !view.IsInService(own) ? 1 : 0);
         line("slave_repl_offset", OffsetOf(view, own));
         line("slave_priority", 0);
-        line("slave_read_only", 0);
+        line("slave_read_only", services.BeginsReadOnly ? 1 : 0);
     }
 
     /// <summary>A replica always names a primary. Any voter will do while there is no leader.</summary>

@@ -72,6 +72,7 @@ internal sealed class TargetCluster
             if (channel.Ask("CLUSTER", "POLICY", "quorum") is { IsError: true } error)
                 throw new NodeRefusedException($"{_option} needs a node of Cluster, but {address} answers: {error.Text}");
             channel.Call("CLUSTER", "SCOPE", "CLUSTER");
+            AdminClient.EndReadOnly(channel);
             return channel;
         }
         catch (Exception e) when (e is NodeRefusedException or IOException or OperationCanceledException)

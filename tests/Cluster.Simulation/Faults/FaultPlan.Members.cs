@@ -134,7 +134,8 @@ internal sealed partial class FaultPlan
         Crash(node);
         node.Disk.Files.DeleteFolder(SimulatedDisk.FolderOf(shard));
         node.Disk.Files.SyncFolder(SimulatedDisk.Folder);
-        shard.Replicas[node.Index].FolderDeleted();
+        // A node that an unsafe recovery has excluded is still checked against the shards from before it.
+        node.Shards[shard.Index].Replicas[node.Index].FolderDeleted();
     }
 
     /// <summary>Sometimes the nodes restart before they have noticed, and so have no block checksums.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
 
 namespace Cluster.Node.Tests.Resp;
 
@@ -52,6 +53,8 @@ internal sealed class FakeShards
 
     /// <summary>Waits for a batch at a held shard.</summary>
     public Task<bool> ArrivedAsync() => _arrived.WaitAsync(TimeSpan.FromSeconds(60));
+
+    public WritePolicy LastPolicy { get; private set; }
 
     public int HeldBatches(int shard) => _held[shard].Count;
 
@@ -110,6 +113,7 @@ internal sealed class FakeShards
         lock (_data)
         {
             Batches.Add((shard, batch.ReadOnly, batch.Count));
+            LastPolicy = batch.Policy;
             for (int i = 0; i < batch.Count; i++) Answer(_data[shard], batch, i, ErrorOf(shard));
         }
 

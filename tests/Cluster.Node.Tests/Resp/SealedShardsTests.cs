@@ -76,6 +76,15 @@ public sealed class SealedShardsTests : IAsyncLifetime
         Assert.Equal("*2|$4|of-2|$4|of-3", await client.CallAsync("KEYS", "*"));
     }
 
+    [Theory, InlineData("local", "quorum"), InlineData("ack-n 1", "quorum"), InlineData("ack-n 2", "ack-n 2"), InlineData("all", "all")]
+    public async Task A_rerouted_write_waits_for_a_quorum_unless_its_policy_may_ask_for_more(string policy, string rerouted)
+    {
+        Assert.Equal("+OK", await _client.CallAsync(["CLUSTER", "POLICY", .. policy.Split(' ')]));
+        await MeetSealAsync("SET a 1\r\n", 1);
+        Assert.Equal("+OK", await _client.ReplyAsync());
+        Assert.Equal((2, rerouted), (_shards.Batches[^1].Shard, _shards.LastPolicy.ToString()));
+    }
+
     [Fact]
     public async Task Rerouted_reads_go_in_small_batches()
     {

@@ -50,6 +50,8 @@ public sealed class FarReaderScenarios(ITestOutputHelper output)
         {
             for (int round = 0; round < (Scale.Long ? 3 : 1); round++)
             {
+                await Moves.RunAsync(cluster, $"{3 - (round % 2)} FORCE");
+                await ServesAsync();
                 foreach (var fault in faults)
                 {
                     await fault();
@@ -59,9 +61,6 @@ public sealed class FarReaderScenarios(ITestOutputHelper output)
                     await cluster.EndFaultsAsync();
                     await ServesAsync();
                 }
-
-                await Moves.RunAsync(cluster, $"{3 - (round % 2)} FORCE");
-                await ServesAsync();
             }
         }
         finally
@@ -85,6 +84,8 @@ public sealed class FarReaderScenarios(ITestOutputHelper output)
             await Poll.UntilAsync("both readers confirm bookmarks", () =>
                 checking.IsFaulted || bookmarks.Zip(before).All(pair => pair.First.Checked >= pair.Second + 3));
             await load.MoreAsync(100);
+            Assert.DoesNotContain((await voters[0].TopologyAsync()).Shards.SelectMany(shard => shard.Replicas),
+                replica => replica.Role is "leader" or "follower" && readers.Any(reader => reader.Name == replica.Node));
         }
     }
 

@@ -31,10 +31,10 @@ public sealed class ReaderScenarios
         string replicaFile = await SqliteApi.ReplicaAsync(first, txid);
         string bookmark = await WriteAsync(first, "forwarded");
         foreach (var reader in readers) await Poll.UntilAsync("it has the bookmark", () => MissesAsync(reader, bookmark));
-        Assert.StartsWith("READONLY", await second.SendAsync("FLUSHALL"), StringComparison.Ordinal);
-        Assert.StartsWith("READONLY", await second.SendAsync("SET", "key:7", "refused"), StringComparison.Ordinal);
         using (var client = second.Connect())
         {
+            foreach (string[] write in (string[][])[["FLUSHALL"], ["SET", "key:7", "refused"]])
+                Assert.StartsWith("READONLY", (await client.CallAsync(write)).Text, StringComparison.Ordinal);
             await client.CallAsync("READWRITE");
             Assert.True((await client.AnswerAsync("SET", "own", "write")).IsOk);
             Assert.Equal("write", (await client.AnswerAsync("GET", "own")).Text);

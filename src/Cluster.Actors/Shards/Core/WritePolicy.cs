@@ -23,6 +23,9 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
     /// <summary>The reply waits for the commit of the write's record. That commit also confirms what the command read (R7).</summary>
     public bool WaitsForCommit => Kind is CommitPolicy.Quorum or CommitPolicy.All or CommitPolicy.Regions or CommitPolicy.Default;
 
+    /// <summary>A quorum in place of a policy that never asks for more. From ack-n 2 on, a quorum may be too few (G12).</summary>
+    internal WritePolicy OrQuorum => this == Local || this == AckN(1) ? Quorum : this;
+
     /// <summary>Whether a batch may carry this policy.</summary>
     public bool IsValid => Kind switch
     {

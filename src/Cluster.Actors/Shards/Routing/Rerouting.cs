@@ -207,7 +207,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         var part = CommandBatch.Rent();
         (part.ReadOnly, part.NoTouch, part.MaxStalenessMicros) = (batch.ReadOnly, batch.NoTouch, batch.MaxStalenessMicros);
         part.Client = batch.Client;
-        (part.Session, part.Policy) = (batch.Session, batch.Policy.WaitsForCommit ? batch.Policy : WritePolicy.Quorum);
+        (part.Session, part.Policy) = (batch.Session, batch.Policy.OrQuorum);
         return part;
     }
 

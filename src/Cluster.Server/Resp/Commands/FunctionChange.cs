@@ -40,7 +40,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
         bool mayEcho = topology.Level >= FeatureLevels.ClusterState && router.Services.Identity == Identity.Cluster;
         command.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
-        var change = new FunctionChange(shards, session.Policy.WaitsForCommit ? session.Policy : WritePolicy.Quorum, topology);
+        var change = new FunctionChange(shards, session.Policy.OrQuorum, topology);
         router.Round.EndWithReplyOf(() => change.RunAsync(command));
     }
 

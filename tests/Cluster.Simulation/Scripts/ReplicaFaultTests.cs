@@ -11,6 +11,22 @@ namespace Cluster.Simulation.Scripts;
 public sealed class ReplicaFaultTests
 {
     [Fact]
+    public void A_follower_that_parks_right_after_a_restart_is_in_service() =>
+        Script.Run(Script.Defaults with { Parks = true, DamagesFiles = false }, script =>
+        {
+            var node = script.Followers[0].Node;
+            for (int restart = 0; restart < 4; restart++)
+            {
+                script.Pass(2_000_000);
+                Script.Crash(node, losesPower: false);
+                script.Open(node);
+
+                script.Until(() => node.Find(script.Shard)!.Core!.Parked);
+                Assert.NotEqual(ShardState.CatchingUp, node.Process!.CellOf(script.Shard).State);
+            }
+        });
+
+    [Fact]
     public void A_resync_goes_on_after_its_receiver_restarts_with_an_earlier_clock() =>
         Script.Run(Script.Defaults with { Spares = 1 }, script =>
         {

@@ -466,6 +466,7 @@ internal sealed class ShardReplica
     /// <summary>No tick runs while the replica is parked, so the work of the next ticks is done first.</summary>
     private void Park(long now)
     {
+        _parts.Resync.Parks();
         _parts.Retention.Release(now);
         _parts.Slots.Publish();
         _parts.Status.Broadcast(now, final: true);

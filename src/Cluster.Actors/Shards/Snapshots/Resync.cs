@@ -119,6 +119,9 @@ internal sealed class Resync(ReplicaContext context, LocalShard local, SnapshotF
         if (!IsCaughtUp) CaughtUp();
     }
 
+    /// <summary>A leader parks only if all have its log, and may do so before it answers the first pull after a restart.</summary>
+    public void Parks() => IsCaughtUp |= !_cell.IsStale;
+
     /// <summary>Takes over the message.</summary>
     public void Receive(Guid from, SnapshotAnswer answer, long now) => fetch.Receive(from, answer, NewerThan, _core.Leader, now);
 

@@ -45,9 +45,24 @@ internal sealed class GoogleCloudStore : HttpObjectStore
 
     public override string UnusedTag => "1";
 
+    /// <summary>The client's own upload always begins a session, which takes a second request.</summary>
     protected override Task<string?> PutWholeAsync(
-        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) =>
-        UploadAsync(name, content, md5, condition, cancellation);
+        string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation) => SendAsync(async () =>
+    {
+        var match = GenerationOf(condition) is { } generation ? $"&ifGenerationMatch={generation}" : "";
+        using var parts = new MultipartContent("related")
+        {
+            new StringContent(_service.SerializeObject(Describe(name, content, md5)), new MediaTypeHeaderValue("application/json")),
+            new StreamContent(content.Open()) { Headers = { ContentType = new(ContentType), ContentLength = content.Length } },
+        };
+        using var response = await _service.HttpClient
+            .PostAsync($"{_server}/?uploadType=multipart&name={Uri.EscapeDataString(name)}{match}", parts, cancellation)
+            .ConfigureAwait(false);
+        return response.IsSuccessStatusCode
+            ? $"{(await _service.DeserializeResponse<GoogleObject>(response).ConfigureAwait(false))?.Generation}"
+            : response.StatusCode == HttpStatusCode.PreconditionFailed && condition != PutCondition.None ? null
+            : throw await RefusalAsync(response).ConfigureAwait(false);
+    }, cancellation);
 
     protected override async Task<string?> PutLargeAsync(
         string name, ObjectContent content, PutCondition condition, CancellationToken cancellation)
@@ -92,6 +107,14 @@ internal sealed class GoogleCloudStore : HttpObjectStore
         _ => base.Classify(error),
     };
 
+    private static GoogleObject Describe(string name, ObjectContent content, byte[] md5) => new()
+    {
+        Name = name, ContentType = ContentType, Md5Hash = Convert.ToBase64String(md5), Metadata = content.Metadata.ToDictionary(),
+    };
+
+    private static long? GenerationOf(PutCondition condition) =>
+        condition.IsCreate ? 0 : condition.Tag is { } tag ? long.Parse(tag, CultureInfo.InvariantCulture) : null;
+
     private static long SizeOf(GoogleObject? item) => (long?)item?.Size ?? throw new IOException("the response lacks the object's size");
 
     /// <summary>The client's parser refuses the zones that emulators write.</summary>
@@ -117,24 +140,23 @@ internal sealed class GoogleCloudStore : HttpObjectStore
         {
             if (response.IsSuccessStatusCode)
                 throw new IOException("the response lacks the object's length or generation");
-            return response.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable ? null : throw new GoogleApiException(_service.Name)
-            {
-                HttpStatusCode = response.StatusCode, Error = await _service.DeserializeError(response).ConfigureAwait(false),
-            };
+            return response.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable
+                ? null
+                : throw await RefusalAsync(response).ConfigureAwait(false);
         }
     }
+
+    private async Task<GoogleApiException> RefusalAsync(HttpResponseMessage response) => new(_service.Name)
+    {
+        HttpStatusCode = response.StatusCode, Error = await _service.DeserializeError(response).ConfigureAwait(false),
+    };
 
     private async Task<string?> UploadAsync(
         string name, ObjectContent content, byte[] md5, PutCondition condition, CancellationToken cancellation)
     {
         using var body = content.Open();
-        var described = new GoogleObject
-        {
-            Name = name, ContentType = ContentType, Md5Hash = Convert.ToBase64String(md5), Metadata = content.Metadata.ToDictionary(),
-        };
-        var upload = _service.Objects.Insert(described, Location.Bucket, body, ContentType);
-        (upload.Name, upload.ChunkSize) = (name, WholeBytesMax);
-        upload.IfGenerationMatch = condition.IsCreate ? 0 : condition.Tag is { } tag ? long.Parse(tag, CultureInfo.InvariantCulture) : null;
+        var upload = _service.Objects.Insert(Describe(name, content, md5), Location.Bucket, body, ContentType);
+        (upload.Name, upload.ChunkSize, upload.IfGenerationMatch) = (name, WholeBytesMax, GenerationOf(condition));
         long arrived = 0;
 
         // The client would send a chunk for ever if the server kept none of it.
@@ -143,8 +165,7 @@ internal sealed class GoogleCloudStore : HttpObjectStore
             : throw new IOException("the upload makes no progress");
         try
         {
-            while (!await (content.Length > WholeBytesMax ? RetryAsync(_ => ContinueAsync(), cancellation) : ContinueAsync())
-                .ConfigureAwait(false))
+            while (!await RetryAsync(_ => ContinueAsync(), cancellation).ConfigureAwait(false))
                 await Task.Delay(Location.Retries.DelayAfter(1), Location.Retries.Time, cancellation).ConfigureAwait(false);
             return $"{upload.ResponseBody?.Generation}";
         }

@@ -116,8 +116,17 @@ internal sealed class GoogleImitation : IDisposable
 
     private Answer Begin(HttpListenerRequest request, byte[] body)
     {
+        var match = request.QueryString["ifGenerationMatch"];
+        if (request.QueryString["uploadType"] == "multipart")
+        {
+            var boundary = MediaTypeHeaderValue.Parse(request.ContentType!).Parameters.Single().Value!.Trim('"');
+            var parts = Encoding.Latin1.GetString(body).Split($"\r\n--{boundary}")[..2]
+                .Select(part => Encoding.Latin1.GetBytes(part.Split("\r\n\r\n", 2)[1])).ToList();
+            return Publish(new(JsonNode.Parse(parts[0])!, match), parts[1]);
+        }
+
         var id = $"{_uploads.Count}";
-        _uploads[id] = new(JsonNode.Parse(body)!, request.QueryString["ifGenerationMatch"]);
+        _uploads[id] = new(JsonNode.Parse(body)!, match);
         return new(200, [], ("Location", $"{SessionServer ?? _endpoint}{request.RawUrl![1..]}&upload_id={id}"));
     }
 

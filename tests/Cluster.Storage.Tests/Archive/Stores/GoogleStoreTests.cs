@@ -29,12 +29,26 @@ public sealed class GoogleStoreTests : HttpStoreTests, IDisposable
     }
 
     [Fact]
+    public async Task A_small_upload_takes_one_request()
+    {
+        var requests = 0;
+        using var server = new GoogleImitation { Fails = _ => ++requests > 1 ? 400 : null };
+        await using var store = StoreAddress.Parse(server.Url()).OpenForReading(Retries);
+        Assert.True((await store.PutAsync("a", ObjectContent.FromBytes([1]), PutCondition.IfAbsent)).Written);
+        Assert.Equal(1, requests);
+    }
+
+    [Fact]
     public async Task An_upload_stays_below_the_endpoint_whichever_server_the_session_names()
     {
         using GoogleImitation other = new(), server = new() { SessionServer = StoreAddress.Parse(other.Url()).Location!.Endpoint };
         await using var store = StoreAddress.Parse(server.Url() + "proxy").OpenForReading(Retries);
-        Assert.True((await store.PutAsync("a/b", ObjectContent.FromBytes([1]), PutCondition.IfAbsent)).Written);
-        Assert.Equal(("/proxy/upload/storage/v1/b/bucket/o", null), (server.LastPath, other.LastPath));
+        foreach (var bytes in new[] { new byte[HttpObjectStore.WholeBytesMax + 1], [1] })
+        {
+            Assert.True((await store.PutAsync("a/b", ObjectContent.FromBytes(bytes), PutCondition.None)).Written);
+            Assert.Equal(("/proxy/upload/storage/v1/b/bucket/o", null), (server.LastPath, other.LastPath));
+        }
+
         Assert.Equal([1], await ObjectTransfer.ReadAsync(store, "a/b", 1, Retries));
         Assert.Equal("/proxy/storage/v1/b/bucket/o/a%2Fb", server.LastPath);
     }
@@ -63,7 +77,8 @@ public sealed class GoogleStoreTests : HttpStoreTests, IDisposable
     {
         using var server = new GoogleImitation { Fails = request => request.HttpMethod == method ? status : null };
         await using var store = StoreAddress.Parse(server.Url()).OpenForReading(Retries);
-        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("a", ObjectContent.FromBytes([1]), default));
+        var content = ObjectContent.FromBytes(new byte[method == "PUT" ? HttpObjectStore.WholeBytesMax + 1 : 1]);
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.PutAsync("a", content, default));
         Assert.Equal(problem, error.Problem);
     }
 

@@ -222,8 +222,10 @@ internal sealed class RealArchive : IDisposable
                 ? [new(manifest.Last, _stamp, phase, 0)]
                 : [],
         };
-        Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id),
-            [bytes[..(bytes.Length / 3)], bytes[(bytes.Length / 3)..]], [range]);
+
+        // The archiver never cuts a manifest, and verification relies on that.
+        var cut = Math.Max(bytes.Length / 3, manifest.Encode().Length);
+        Put(ArchiveObjectKind.Snapshot, ArchiveNames.Snapshot(shard, manifest.Last, manifest.Id), [bytes[..cut], bytes[cut..]], [range]);
         _archived[shard] = open.Last;
     }
 

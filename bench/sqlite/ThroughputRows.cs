@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Sqlite;
+using Cluster.Sqlite.Compaction;
 
 namespace Cluster.Bench.Sqlite;
 

@@ -3,12 +3,13 @@ using Akka.Event;
 using Akka.Remote;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Storage;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Execution.Blocking;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Replication;
 
 namespace Cluster.Buckets;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -110,7 +110,7 @@ public sealed partial class Bucket
             _changeAtBegin = catalog.Counters.LastChange;
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
             if (_options.CommitLog is null)
-                writer.Mapping = (Types.Mapping.IsStrict ? Types.Mapping : Buckets.Mapping.Of(catalog, _options)).Mark;
+                writer.Mapping = (Types.Mapping.IsStrict ? Types.Mapping : Typed.Mapping.Of(catalog, _options)).Mark;
             return new BucketTransaction(this, pages, writer);
         }
         catch

@@ -1,5 +1,5 @@
-using Cluster.Storage.Buckets;
-using Cluster.Storage.Files;
+using Cluster.Buckets.Replication;
+using Cluster.Storage.Platform;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -22,7 +22,7 @@ public sealed partial class Bucket : IDisposable
     private Bucket(string path, BucketOptions options)
     {
         options.Validate();
-        var files = options.Files ?? Platform.Files;
+        var files = options.Files ?? CurrentPlatform.Files;
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
         (ExpiryClock = options.ExpiryClock ?? new(options.Time)).Read();
         _expiry = new ExpiryTimer(this, options);
@@ -157,7 +157,7 @@ public sealed partial class Bucket : IDisposable
 
     private TypedDocuments ReadTypes() => new(_options.Json, () =>
     {
-        var mapping = Buckets.Mapping.Of(ReadCatalog(), _options);
+        var mapping = Typed.Mapping.Of(ReadCatalog(), _options);
         return Enum.IsDefined(mapping.Version)
             ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = PastAndPresent() }
             : throw BucketException.Corrupt($"{Path} has the mapping {mapping.Version}, which this build lacks");
@@ -183,5 +183,5 @@ public sealed partial class Bucket : IDisposable
 
     /// <summary>In a cluster, only clients record a mapping.</summary>
     private Catalog Mapped(Catalog read) =>
-        _options.CommitLog is null ? read with { Mapping = Buckets.Mapping.Of(read, _options).Mark } : read;
+        _options.CommitLog is null ? read with { Mapping = Typed.Mapping.Of(read, _options).Mark } : read;
 }

@@ -1,4 +1,4 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;

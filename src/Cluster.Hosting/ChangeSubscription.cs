@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Hosting;
 

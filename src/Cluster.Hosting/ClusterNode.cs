@@ -3,7 +3,9 @@ using System.Globalization;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting;
+using Cluster.Server.Settings;
+using Cluster.Shards.Host.Status;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -15,7 +17,7 @@ namespace Cluster.Hosting;
 public sealed class ClusterNode : IAsyncDisposable, IDisposable
 {
     /// <summary>The name of the nodes' Meter and ActivitySource, for OpenTelemetry's AddMeter and AddSource.</summary>
-    public const string TelemetryName = Actors.Shards.WriteTrace.SourceName;
+    public const string TelemetryName = WriteTrace.SourceName;
 
     private static readonly TimeSpan ReplicationPoll = TimeSpan.FromMilliseconds(50);
 

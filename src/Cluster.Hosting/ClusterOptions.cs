@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 
 namespace Cluster.Hosting;
 

@@ -2,7 +2,8 @@ using System.Diagnostics;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Hosting;

@@ -1,9 +1,10 @@
 using System.Text;
 using Cluster.Actors.Membership;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting;
 using Cluster.Storage;
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
 namespace Cluster.Hosting;
@@ -22,13 +23,13 @@ internal sealed class DepartureMark(string folder)
     /// <summary>Precedes the drain.</summary>
     public void Begin(IEnumerable<string> others)
     {
-        using (var file = Platform.Files.Open(_leaving, FileOpening.Replace))
+        using (var file = CurrentPlatform.Files.Open(_leaving, FileOpening.Replace))
         {
             file.Write(0, Encoding.UTF8.GetBytes(string.Concat(others.Select(address => address + "\n"))));
             file.Sync();
         }
 
-        Platform.Files.SyncFolder(folder);
+        CurrentPlatform.Files.SyncFolder(folder);
     }
 
     /// <summary>The cluster has forgotten the node, so it has confirmed that no shard needs this folder.</summary>
@@ -39,8 +40,8 @@ internal sealed class DepartureMark(string folder)
     {
         foreach (string path in ((string[])[_leaving, _rejoining]).Where(File.Exists))
         {
-            Platform.Files.Delete(path);
-            Platform.Files.SyncFolder(folder);
+            CurrentPlatform.Files.Delete(path);
+            CurrentPlatform.Files.SyncFolder(folder);
         }
     }
 
@@ -63,13 +64,13 @@ internal sealed class DepartureMark(string folder)
             Directory.Delete(path, recursive: true);
         File.Delete(Path.Combine(folder, NodeStateFile.FileName));
         File.Delete(Path.Combine(folder, BootstrapFile.FileName));
-        Platform.Files.SyncFolder(folder);
+        CurrentPlatform.Files.SyncFolder(folder);
         Rename(_left, _rejoining);
     }
 
     private void Rename(string from, string to)
     {
-        Platform.Files.Rename(from, to);
-        Platform.Files.SyncFolder(folder);
+        CurrentPlatform.Files.Rename(from, to);
+        CurrentPlatform.Files.SyncFolder(folder);
     }
 }

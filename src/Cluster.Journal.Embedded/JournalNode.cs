@@ -1,3 +1,4 @@
+using Akka.Persistence.Replicated.Client;
 using Cluster.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

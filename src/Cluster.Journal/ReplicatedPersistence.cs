@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
 using Akka.Persistence.Hosting;
+using Akka.Persistence.Replicated.Copy;
 
 namespace Akka.Persistence.Replicated;
 

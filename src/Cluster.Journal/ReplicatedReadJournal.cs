@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Queries;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 

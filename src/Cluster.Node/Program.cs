@@ -1,5 +1,6 @@
-using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Journals;
+using Cluster.Node.Verbs;
+using Cluster.Node.Verbs.Journals;
+using Cluster.Node.Verbs.Output;
 
 // SQL Server's driver needs cultures. The runtime reads these switches once, before its first use of one.
 if (Array.Exists(args, argument => argument.StartsWith(SqlDatabase.SqlServer, StringComparison.Ordinal)))

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive;
+namespace Cluster.ObjectStores;
 
 /// <summary>Archive files are private to their owner, unless the archive folder is shared with its group.</summary>
 internal static class ArchiveFileModes

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace Cluster.Node;
+namespace Cluster.Server;
 
 internal static class Release
 {

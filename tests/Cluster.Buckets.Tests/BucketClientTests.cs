@@ -1,4 +1,5 @@
 using System.Net;
+using Cluster.Buckets.Commands;
 
 namespace Cluster.Buckets.Tests;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Pages;
 using Cluster.Storage.Checksums;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

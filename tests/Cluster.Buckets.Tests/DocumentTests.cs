@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Cluster.Buckets.Commands;
 using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;

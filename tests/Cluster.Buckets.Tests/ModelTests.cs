@@ -1,4 +1,6 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Pages;
+using Cluster.Buckets.Trees;
+using Cluster.Storage.Platform;
 using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;
@@ -49,7 +51,7 @@ public class ModelTests : BucketTest
     {
         var random = new Random(seed);
         var model = new SortedDictionary<byte[], byte[]>(KeyOrder.Ascending);
-        using var pager = new Pager(PathOf("tree"), new PagerOptions(Platform.Files, false, 128, 4096));
+        using var pager = new Pager(PathOf("tree"), new PagerOptions(CurrentPlatform.Files, false, 128, 4096));
         byte[][] keys = [.. Enumerable.Range(0, 1200).Select(_ => Bytes(random.Next(8, 900)))];
         const int Root = 1;
         foreach (int putPercent in new[] { 100, 50, 5, 80, 0 })

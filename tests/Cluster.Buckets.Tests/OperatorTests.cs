@@ -1,3 +1,5 @@
+using Cluster.Buckets.Commands;
+
 namespace Cluster.Buckets.Tests;
 
 public class OperatorTests : BucketTest

@@ -1,3 +1,4 @@
+using Cluster.Buckets.Writes;
 using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;

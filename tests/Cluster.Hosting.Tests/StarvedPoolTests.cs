@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Node.Tests;
 using Cluster.Scenarios.Harness;
+using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;

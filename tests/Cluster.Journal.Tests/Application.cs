@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Client;
 using Akka.Streams.Dsl;
 
 namespace Cluster.Journal.Tests;

@@ -6,6 +6,7 @@ using Akka.Cluster.Sharding;
 using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Hosting;
+using Akka.Persistence.Replicated.Client;
 using Akka.Remote.Hosting;
 using Cluster.Node.Tests;
 using Microsoft.Extensions.Configuration;

@@ -1,3 +1,5 @@
+using Akka.Persistence.Replicated.Client;
+
 namespace Cluster.Journal.Tests;
 
 [Collection(nameof(SharedNode))]

@@ -1,4 +1,5 @@
 using Akka.Coordination;
+using Akka.Persistence.Replicated.Leases;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Journal.Tests;

@@ -1,3 +1,5 @@
+using Akka.Persistence.Replicated.Client;
+
 namespace Cluster.Journal.Tests;
 
 /// <summary>Operations of one persistence id that meet each other.</summary>

@@ -1,4 +1,5 @@
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Client;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 

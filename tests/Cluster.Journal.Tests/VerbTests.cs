@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Client;
 
 namespace Cluster.Journal.Tests;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Cluster.Server;
 using Xunit;
 
 namespace Cluster.Node.Tests;

@@ -2,9 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Snapshots;
 
 namespace Cluster.Actors.Archive;
 

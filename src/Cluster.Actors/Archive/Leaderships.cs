@@ -1,7 +1,9 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Archive.Layout;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
@@ -69,7 +71,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
             shards.Directory[shard].ArchivesRests = allowed.Contains(shard);
     }
 
-    /// <summary>Tells a move how much of its copy is archived (<see cref="Moves.CopyArchive"/>).</summary>
+    /// <summary>Tells a move how much of its copy is archived (<see cref="CopyArchive"/>).</summary>
     /// <param name="describedMove">The newest move in the archive's map.</param>
     public void ShowCopies(IReadOnlyList<ShardArchiveStatus> statuses, int describedMove)
     {

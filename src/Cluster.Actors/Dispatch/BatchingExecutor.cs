@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Dispatch;
-using Cluster.Storage;
+using Cluster.Shards.Threads;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Dispatch;
 

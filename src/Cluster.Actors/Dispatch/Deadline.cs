@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Dispatch;
 

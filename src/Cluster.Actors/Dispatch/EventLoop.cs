@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Cluster.Shards.Threads;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Actors.Dispatch;
 
@@ -34,7 +36,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     /// <summary>2 ms.</summary>
     private static readonly long DeferTicksMax = Stopwatch.Frequency / 500;
 
-    private readonly IPoller _poller = Platform.CreatePoller();
+    private readonly IPoller _poller = CurrentPlatform.CreatePoller();
     private readonly ConcurrentDictionary<long, IPolledSocket> _sockets = new();
     private readonly ConcurrentQueue<(IThreadPoolWorkItem Work, Kind Kind)> _posted = new();
     private readonly StallWatch _watch = new();
@@ -178,7 +180,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private void Run(long replaced)
     {
         if (replaced != 0 && !TryClaim(replaced)) return;
-        (Current, _lookAtThread) = (this, Platform.WatchThisThread());
+        (Current, _lookAtThread) = (this, CurrentPlatform.WatchThisThread());
         while (!_isStopping)
             if (!TryPass() || (Interlocked.Exchange(ref _mustRenew, 0) == 1 && TryStartThread())) return;
 

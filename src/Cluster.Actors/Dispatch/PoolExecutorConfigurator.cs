@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Dispatch;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Dispatch;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Dispatch;
 

@@ -1,4 +1,6 @@
 using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Peers;
 
@@ -14,7 +16,7 @@ internal sealed class ItemReassembler
     {
         /// <summary>No receiver returns the array of an item that could have come whole.</summary>
         public readonly byte[] Bytes =
-            total > PeerItem.WholeBytesMax ? LargeArrays.Rent(total) : GC.AllocateUninitializedArray<byte>(total);
+            total > MessageLimits.WholeBytesMax ? LargeArrays.Rent(total) : GC.AllocateUninitializedArray<byte>(total);
 
         public int Total => total;
 
@@ -22,7 +24,7 @@ internal sealed class ItemReassembler
 
         public void Drop()
         {
-            if (total > PeerItem.WholeBytesMax) LargeArrays.Return(Bytes);
+            if (total > MessageLimits.WholeBytesMax) LargeArrays.Return(Bytes);
         }
     }
 
@@ -43,8 +45,8 @@ internal sealed class ItemReassembler
         int total = reader.I32();
         int offset = reader.I32();
         var bytes = reader.Raw(reader.Remaining);
-        if (total is <= 0 or > PeerItem.BytesMax)
-            throw new WireFormatException($"a message of {total} bytes is above the limit of {PeerItem.BytesMax}");
+        if (total is <= 0 or > MessageLimits.BytesMax)
+            throw new WireFormatException($"a message of {total} bytes is above the limit of {MessageLimits.BytesMax}");
         if (offset == 0)
         {
             Drop((shard, kind));

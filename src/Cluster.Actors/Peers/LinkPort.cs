@@ -1,8 +1,13 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Threads;
+using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers;
 
@@ -92,7 +97,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
 
     public void Done(int bytes) => Interlocked.Add(ref CounterOf(bytes), -bytes);
 
-    private static bool IsLarge(int bytes) => bytes > PeerItem.WholeBytesMax;
+    private static bool IsLarge(int bytes) => bytes > MessageLimits.WholeBytesMax;
 
     private ref long CounterOf(int bytes) => ref IsLarge(bytes) ? ref _largeBytes : ref _waitingBytes;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Actors.Peers.Requests;
 
 namespace Cluster.Actors.Peers;
 

@@ -1,4 +1,5 @@
-using Cluster.Actors.Shards;
+using Cluster.Replication;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers;
 
@@ -31,7 +32,7 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     public long PathBytes => _roundTripMicros == long.MaxValue ? 0 : _credit.Limit * PathMicros / (PathMicros + QueueMicros);
 
     /// <summary>A larger item is sent in parts.</summary>
-    public int WholeBytesMax => (int)Math.Min(PeerItem.WholeBytesMax, Bytes / 2);
+    public int WholeBytesMax => (int)Math.Min(MessageLimits.WholeBytesMax, Bytes / 2);
 
     /// <summary>A leader loses its majority over a longer round trip.</summary>
     private long PathMicros => Math.Min(_roundTripMicros, 2 * _heartbeatMicros);

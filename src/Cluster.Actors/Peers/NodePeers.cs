@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Host.Parking;
 
 namespace Cluster.Actors.Peers;
 

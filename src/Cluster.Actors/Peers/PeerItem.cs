@@ -1,6 +1,10 @@
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Topology.UnsafeRecovery;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Peers;
@@ -54,16 +58,10 @@ public enum PeerItemKind : byte
 /// <summary>The bytes of one message between shards (docs/formats/peer-frame.md). Fields in the order of the core's declarations.</summary>
 internal static partial class PeerItem
 {
-    /// <summary>Items up to this size are not split. A pull response (1 MiB of records plus fields) fits.</summary>
-    public const int WholeBytesMax = 1100 * 1024;
-
     /// <summary>Small, so that other messages wait little and frames stay off the large object heap.</summary>
     public const int PartBytesMax = 16 * 1024;
 
     public const int PartHeaderBytes = 1 + 4 + 4;
-
-    /// <summary>The largest item: a forwarded value of 64 MiB, or a record of 128 MiB, with its fields.</summary>
-    public const int BytesMax = 130 << 20;
 
     /// <summary>Room for the fixed fields of any item.</summary>
     private const int FieldBytesMax = 256;

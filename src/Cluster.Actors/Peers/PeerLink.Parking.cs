@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Host.Parking;
 
 namespace Cluster.Actors.Peers;
 

@@ -1,9 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Actors.Peers;
 

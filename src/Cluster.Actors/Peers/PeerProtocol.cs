@@ -87,18 +87,8 @@ public sealed record PeerAddress(Guid Node, string Name, Address Remote);
 /// <summary>Replaces the PeerGate's list of nodes to link to. Local.</summary>
 public sealed record PeersChanged(IReadOnlyList<PeerAddress> Peers);
 
-/// <summary>A link carries messages (again). Published on the event stream, local.</summary>
-public sealed record PeerUp(Guid Node, long ProcessId);
-
 /// <summary>
 /// A link was lost to a timeout, a peer restart or a rejection. Messages in flight have an unknown outcome. Published on the local event
 /// stream.
 /// </summary>
 public sealed record PeerLost(Guid Node, string Reason);
-
-/// <summary>
-/// The peer is suspected to be down. The link stays up until its longer timeout, and <see cref="PeerUp"/> follows if the peer responds.
-/// Published on the local event stream.
-/// </summary>
-/// <param name="Closed">True if the connection closed, usually because the process ended. False after three missed heartbeats.</param>
-public sealed record PeerBroken(Guid Node, bool Closed);

@@ -1,7 +1,7 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Followers.Repair;
 using Cluster.Storage;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Actors.Peers;
 

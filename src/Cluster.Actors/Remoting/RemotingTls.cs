@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Cluster.Actors.Dispatch;
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Remoting;
 

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Cluster.Actors.Dispatch;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Remoting;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Remoting;
 

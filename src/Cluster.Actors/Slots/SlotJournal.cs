@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using Cluster.Shards.Slots;
 
 namespace Cluster.Actors.Slots;
 

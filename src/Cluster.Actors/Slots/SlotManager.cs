@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Slots;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
@@ -71,7 +72,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     void ISlotEffects.Send(int shard, SlotRequest request) => _node.ShardActor(shard)?.Tell(request, Self);
 
     void ISlotEffects.Alarm(int shard, SlotStatus standing) =>
-        new ShardJournal(_log, shard).Write(LogLevel.WarningLevel, null, SlotAlarm.Template, SlotAlarm.FieldsOf(standing, shard));
+        new ShardLogger(_log, shard).Write(LogLevel.WarningLevel, null, SlotAlarm.Template, SlotAlarm.FieldsOf(standing, shard));
 
     void ISlotEffects.Record(int shard, SlotEventKind kind, SlotStatus standing) => _events.Add(new SlotEvent(
         TimeMicros, shard, standing.Slot.Name, kind,

@@ -32,16 +32,16 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
         switch (obj)
         {
             case SlotEvent happened:
-                Write(writer, happened);
+                happened.WriteTo(writer);
                 break;
             case SlotLimitsChanged changed:
-                Write(writer, changed.Limits);
+                changed.Limits.WriteTo(writer);
                 break;
             case SlotManagerState state:
                 writer.Bool(state.IsSet);
-                Write(writer, state.Limits);
+                state.Limits.WriteTo(writer);
                 writer.I32(state.History.Length);
-                foreach (var happened in state.History) Write(writer, happened);
+                foreach (var happened in state.History) happened.WriteTo(writer);
                 break;
             default:
                 throw NotPersisted(obj);
@@ -56,9 +56,9 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
         var reader = new WireReader(bytes);
         ISlotPayload payload = manifest switch
         {
-            EventManifest => ReadEvent(ref reader),
-            LimitsManifest => new SlotLimitsChanged(ReadLimits(ref reader)),
-            StateManifest => new SlotManagerState(reader.Bool(), ReadLimits(ref reader), ReadHistory(ref reader)),
+            EventManifest => SlotEvent.Read(ref reader),
+            LimitsManifest => new SlotLimitsChanged(SetSlotLimits.Read(ref reader)),
+            StateManifest => new SlotManagerState(reader.Bool(), SetSlotLimits.Read(ref reader), ReadHistory(ref reader)),
             _ => throw new WireFormatException($"unknown slot payload '{manifest}': a newer build may have written it"),
         };
         reader.End();
@@ -67,34 +67,10 @@ public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private static ArgumentException NotPersisted(object value) => new($"the slot manager does not persist {value.GetType()}");
 
-    internal static void Write(WireWriter writer, SetSlotLimits limits)
-    {
-        writer.I64(limits.MaxRecords);
-        writer.I64(limits.MaxBytes);
-        writer.I64(limits.MaxIdleMicros);
-    }
-
-    internal static void Write(WireWriter writer, SlotEvent happened)
-    {
-        writer.I64(happened.At);
-        writer.I32(happened.Shard);
-        writer.U8((byte)happened.Kind);
-        writer.I64(happened.Restart);
-        writer.I64(happened.Bytes);
-        writer.Text(happened.Slot);
-        writer.Text(happened.Cause);
-    }
-
-    internal static SetSlotLimits ReadLimits(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());
-
-    private static SlotEvent ReadEvent(ref WireReader reader) => new(
-        At: reader.I64(), Shard: reader.I32(), Kind: (SlotEventKind)reader.U8(), Restart: reader.I64(), Bytes: reader.I64(),
-        Slot: reader.Text(), Cause: reader.Text());
-
     private static ImmutableArray<SlotEvent> ReadHistory(ref WireReader reader)
     {
         var history = ImmutableArray.CreateBuilder<SlotEvent>(reader.Count(EventBytesMin));
-        while (history.Count < history.Capacity) history.Add(ReadEvent(ref reader));
+        while (history.Count < history.Capacity) history.Add(SlotEvent.Read(ref reader));
         return history.MoveToImmutable();
     }
 }

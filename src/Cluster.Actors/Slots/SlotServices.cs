@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Slots;
 

@@ -2,8 +2,9 @@ using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Resharding;
+using Cluster.Shards.Resharding.Planning;
 
 namespace Cluster.Actors.Topology;
 

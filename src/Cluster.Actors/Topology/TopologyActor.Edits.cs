@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Slots;
+using Cluster.Shards.Topology.Placement;
 
 namespace Cluster.Actors.Topology;
 
@@ -12,7 +13,7 @@ public sealed partial class TopologyActor
 {
     private const long SweepMicros = 1_000_000;
 
-    private readonly Placement.PlacementSweep _sweep;
+    private readonly PlacementSweep _sweep;
     private readonly List<PendingEdit> _edits = [];
     private bool _proposing;
     private long _sweptAt;

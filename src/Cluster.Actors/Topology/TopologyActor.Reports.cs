@@ -6,6 +6,8 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
+using Cluster.Shards.Topology.Reports;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;
 

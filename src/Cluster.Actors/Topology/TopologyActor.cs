@@ -5,8 +5,10 @@ using Akka.Event;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology.Placement;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Topology;

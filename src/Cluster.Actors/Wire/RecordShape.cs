@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.Serialization;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Wire;
 

@@ -1,3 +1,4 @@
+using Cluster.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Storage.Archive.Chain;

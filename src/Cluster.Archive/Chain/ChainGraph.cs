@@ -1,6 +1,7 @@
+using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>
 /// A shard's objects as a graph. A node is an LSN with its digest, and an object links each of its marks to all its later ones. Objects

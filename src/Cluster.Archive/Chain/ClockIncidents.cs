@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>
 /// Decides which readings of a shard's clock may be wrong, and bounds their true time. Pure.

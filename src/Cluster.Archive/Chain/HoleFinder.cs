@@ -1,6 +1,7 @@
+using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>
 /// Finds holes by walking the LSNs from the oldest start, alternating between covered and missing ranges. After a hole it follows the

@@ -1,5 +1,4 @@
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Storage.Archive.Chain;

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>A record whose timestamp is in a side object, with bounds on its true time. Times are µs since 1970.</summary>
 internal sealed class TimePoint(Lsn lsn, long stamp)

@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>Gathers the clock readings of a shard from its side objects, in the order of the log. Pure.</summary>
 internal static class TimePoints

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Cluster.Storage.Archive.Moves;
 
 namespace Cluster.Storage.Archive.Layout;
 

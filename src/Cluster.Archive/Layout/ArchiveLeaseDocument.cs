@@ -12,14 +12,6 @@ public readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest)
     internal int Branch { get; init; }
 }
 
-/// <summary>No record after <paramref name="Last"/> was written until <paramref name="Through"/>, on the clock that stamped it.</summary>
-/// <param name="Term">Of the leader that has proven it.</param>
-internal readonly record struct ArchiveRest(int Shard, Term Term, Lsn Last, long Through)
-{
-    /// <inheritdoc cref="ArchiveRange.Branch"/>
-    public int Branch { get; init; }
-}
-
 /// <summary>
 /// The only mutable archive object: names the process that archives for a node, and its shards' heads. The process id distinguishes a node
 /// from one that runs on a copy of its folder. The heads reveal lost objects at the end of an archive, which would otherwise look complete.

@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive.Moves;
-
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>How content is stored, as also shown by the name's suffixes. Compression precedes encryption.</summary>

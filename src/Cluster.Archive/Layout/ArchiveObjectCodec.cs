@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Keys;
 

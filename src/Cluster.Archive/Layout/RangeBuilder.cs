@@ -1,21 +1,8 @@
-using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Log;
 using Cluster.Storage.Time;
 
-namespace Cluster.Storage.Archive.Layout;
-
-/// <summary>A record whose timestamp does not continue that of the record before: downtime, or a clock that was set.</summary>
-/// <param name="Lsn">The record.</param>
-/// <param name="Before">Timestamp of the record before it, µs.</param>
-/// <param name="After">Its own timestamp, µs.</param>
-public readonly record struct TimeJump(Lsn Lsn, long Before, long After)
-{
-    /// <summary>Twice the interval at which an idle shard proves that its archive is complete. Part of the format.</summary>
-    public const long StepMicrosMax = 20_000_000;
-}
-
-/// <summary>From this record on, an expiry time minus <paramref name="Offset"/> is a time of day.</summary>
-public readonly record struct ExpiryOffsetChange(Lsn Lsn, long Offset);
+namespace Cluster.Archive.Layout;
 
 /// <summary>Collects the terms and times of the records that follow a segment header.</summary>
 internal sealed class RangeBuilder(SegmentHeader header)

@@ -1,6 +1,7 @@
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 
 namespace Cluster.Storage.Archive.Layout;
 

@@ -2,8 +2,9 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>
 /// The format of metadata objects: one line of JSON, then a line with its SHA-256. Operators can read and check it with standard tools.

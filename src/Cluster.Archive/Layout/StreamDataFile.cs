@@ -1,7 +1,7 @@
 using Cluster.Actors.Wire;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>
 /// Adapts a read-only stream of known length for the segment scanner. Each of the scanner's windows starts within or right after the

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>A run of one node's tails that are superseded, but cannot be deleted. Its name says all (docs/formats/archive.md).</summary>
 /// <param name="Folder">Ends with a slash.</param>

@@ -1,6 +1,6 @@
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>A shard's <see cref="MoveMark"/> as a side object lists it. So no record is read to choose the shards.</summary>
 /// <param name="Lsn">The record that has the mark, or the last record of a snapshot.</param>

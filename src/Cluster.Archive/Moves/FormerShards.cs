@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>
 /// Tells which shards no restore needs any more. Every moment needs the meta shard. So a shard that was gone before the meta shard's

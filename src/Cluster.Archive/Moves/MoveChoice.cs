@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>
 /// Chooses between the parents and the children of each move, for logs that are cut at arbitrary records. Pure.

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>The values are those of the topology, and part of the format.</summary>
 internal enum ArchivedLife

@@ -2,7 +2,7 @@ using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>The restorable periods across moves. Between two moves only the shards that had the keys count. Pure.</summary>
 internal static class MovePeriods

@@ -4,7 +4,7 @@ using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>Plans a restore across moves: it cuts each shard, and keeps the <see cref="MoveChoice"/>. Pure.</summary>
 internal sealed class MovePlanner(MoveHistory history, IReadOnlyList<ShardChains> shards)

@@ -1,6 +1,6 @@
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Moves;
+namespace Cluster.Archive.Moves;
 
 /// <summary>The mark of a store that no node runs on.</summary>
 internal static class StoredMark

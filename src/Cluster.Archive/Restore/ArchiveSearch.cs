@@ -4,6 +4,8 @@ using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Storage.Archive.Restore;
 

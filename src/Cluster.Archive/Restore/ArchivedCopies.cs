@@ -1,11 +1,11 @@
 using System.Buffers;
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Answers a repair's query from the archived segments and tails, as another replica would. It needs no chain and takes any branch, because

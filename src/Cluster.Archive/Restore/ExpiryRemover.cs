@@ -1,6 +1,7 @@
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Rewrites every key that was live at the restore time without its expiry. Otherwise the first leader would delete the keys that have

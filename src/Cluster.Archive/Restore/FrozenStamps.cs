@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Dates timestamps that froze after being raised to a future value, in a log without clock records. Side objects cannot show this once

@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
+using Cluster.ObjectStores;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// A local cache of archive files. Each file's hash is verified before use, so damage is found while the restore can still choose another

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// A data folder that is being restored.
@@ -137,6 +137,3 @@ internal sealed class RestoreFolder : IDisposable
         open.Commit();
     }
 }
-
-/// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>
-public sealed class RestoreFolderException(string message) : StorageException(message);

@@ -1,7 +1,6 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 

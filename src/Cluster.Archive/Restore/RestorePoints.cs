@@ -1,6 +1,5 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 

@@ -1,6 +1,7 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>Counts archived bytes, each object once, whichever shards use it. Any thread.</summary>
 internal sealed class RestoreProgress(Action<long, long>? tell)

@@ -1,7 +1,8 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Finds the records that a restore of the latest state would lack. A chain that has lost its last object looks complete, so only other

@@ -1,6 +1,7 @@
 using Cluster.Storage.Archive.Chain;
+using Cluster.Storage.Archive.Restore;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <param name="Possible">The outer bounds; null if a shard has no chain.</param>
 /// <param name="Windows">The parts of it that lie in no hole, ascending.</param>

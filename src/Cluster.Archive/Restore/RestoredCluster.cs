@@ -1,4 +1,3 @@
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;

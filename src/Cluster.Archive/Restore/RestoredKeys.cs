@@ -1,4 +1,7 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Restore;

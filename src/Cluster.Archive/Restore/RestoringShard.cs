@@ -1,7 +1,7 @@
 using System.Buffers;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// A shard store that is filled from an archive, as a follower is from its leader. Each append is checked against the end of the log, and

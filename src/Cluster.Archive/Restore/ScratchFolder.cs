@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using Cluster.Storage.Files;
+using Cluster.ObjectStores;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Storage.Archive.Restore;
 
@@ -60,7 +61,7 @@ public sealed class ScratchFolder : IDisposable
     private static bool IsAbandoned(string folder)
     {
         var path = Path.Combine(folder, LockName);
-        if (!Platform.IsOwnFolder(folder) || !File.Exists(path))
+        if (!CurrentPlatform.IsOwnFolder(folder) || !File.Exists(path))
             return false;
         try
         {

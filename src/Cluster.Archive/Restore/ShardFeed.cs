@@ -1,13 +1,13 @@
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
+using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Advances one shard folder along a chain to a target record, starting empty or at any record of the chain. One caller at a time.

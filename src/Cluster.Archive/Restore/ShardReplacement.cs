@@ -1,6 +1,6 @@
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Replaces or deletes a shard's folder by renames. After a crash and <see cref="Recover"/> the folder is the whole old shard or the

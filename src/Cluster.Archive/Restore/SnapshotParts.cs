@@ -1,7 +1,8 @@
+using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Concatenates the decoded parts of an archived snapshot, prefetching the next ones. Reads block and throw the decoders' errors.

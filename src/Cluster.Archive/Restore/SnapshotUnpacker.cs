@@ -5,10 +5,11 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Unpacks an archived snapshot into a durable shard folder for a new cluster. Only the file headers and the manifest change, to name that

@@ -1,8 +1,9 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Retention;
+namespace Cluster.Archive.Retention;
 
 /// <summary>
 /// Retention of the generations before an unsafe recovery, and of the clusters that this one replaces. One is deleted when the current

@@ -1,3 +1,4 @@
+using Cluster.Archive.Retention;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Inspects the archive: finds where a new leader should resume, and periodically checks that archived records still exist. Readers of the

@@ -1,5 +1,5 @@
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Archive.Upload;
@@ -248,19 +248,4 @@ public sealed class ArchiveSource(ShardStore store, Term term)
             return error is LogReleasedException;
         }
     }
-}
-
-/// <summary>Keeps a sealed segment readable until disposed, even if it is unlinked.</summary>
-internal sealed class SealedSource(Segment segment) : IDisposable
-{
-    public Lsn First => segment.First;
-
-    public Lsn Last => segment.Last;
-
-    public long Bytes => segment.WrittenBytes;
-
-    /// <summary>Streams the written part of the file.</summary>
-    public Stream Open() => new DataFileStream(segment.Checked, segment.WrittenBytes);
-
-    public void Dispose() => segment.Release();
 }

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>The archiving state of a shard that this node leads. Only <see cref="NodeArchiver"/> changes it, under its lock.</summary>
 internal sealed class ArchivingShard(ArchiveSource source)

@@ -1,6 +1,7 @@
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Archive;
+using Cluster.Storage.Integrity.Checks;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>Streams a prefix of a file. Does not own the file.</summary>
 internal sealed class DataFileStream(CheckedFile file, long length) : ForwardStream

@@ -1,7 +1,7 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>Uploads the cluster description if it differs from the newest one in the archive.</summary>
 internal static class InfoWriter

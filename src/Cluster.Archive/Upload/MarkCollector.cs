@@ -1,7 +1,7 @@
 using System.Numerics;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Collects the <see cref="ArchiveMarks"/> of a stream of records whose end is not known in advance. Keeps the first and the latest

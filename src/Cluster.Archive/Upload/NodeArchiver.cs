@@ -1,10 +1,9 @@
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Storage.Archive.Upload;

@@ -1,8 +1,10 @@
+using Cluster.ObjectStores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// An object ready for upload: its metadata and encoded content, in a file or in memory. It is kept until stored, because encrypting again
@@ -45,7 +47,7 @@ internal sealed class UploadSpool
 
     /// <summary>Blocks. Throws <see cref="StorageFailedException"/> if the disk is full.</summary>
     public (ArchiveFile File, ObjectContent Content, string Path) Encode(Stream plain, string name, ArchiveEncoding encoding,
-        IReadOnlyList<AgeRecipient> recipients) => Files.FileErrors.Run("write", _folder, () =>
+        IReadOnlyList<AgeRecipient> recipients) => FileErrors.Run("write", _folder, () =>
     {
         var path = NewPath();
         try
@@ -62,7 +64,7 @@ internal sealed class UploadSpool
     });
 
     /// <summary>A file that is deleted when it is closed.</summary>
-    public FileStream Scratch() => Files.FileErrors.Run("write", _folder, () =>
+    public FileStream Scratch() => FileErrors.Run("write", _folder, () =>
         ArchiveFileModes.OpenPrivate(NewPath(), FileMode.CreateNew, FileOptions.DeleteOnClose));
 
     private string NewPath()

@@ -1,4 +1,7 @@
-namespace Cluster.Storage.Archive.Upload;
+using Cluster.ObjectStores;
+using Cluster.Storage.Platform;
+
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Identifies earlier processes on this data folder that have definitely exited, so that a restart need not wait for their lease to expire.
@@ -50,5 +53,5 @@ internal static class PreviousProcesses
 
     /// <summary>The place of the parent folder, which is the node's data folder; null if unavailable.</summary>
     private static string? PlaceOf(string folder) =>
-        Path.GetDirectoryName(Path.GetFullPath(folder)) is { } parent ? Platform.PlaceOf(parent) : null;
+        Path.GetDirectoryName(Path.GetFullPath(folder)) is { } parent ? CurrentPlatform.PlaceOf(parent) : null;
 }

@@ -1,7 +1,7 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Uploads sealed segments, strictly in order within a shard. A failed segment is retried until it is stored, and no later one counts as

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// The archiving progress of a shard during one leadership of this node. Any thread.

@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>Reads side objects by name for the archiver. They are immutable, so each is read once and cached.</summary>
 internal sealed class SideReader(IObjectStore store, string root, RetryPolicy retries)
@@ -52,14 +53,14 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     }
 
     /// <summary>The range in the name of an archived segment or its side object; null for other names.</summary>
-    public static Log.SegmentName? SegmentOf(string name) =>
-        Log.SegmentName.TryParse(string.Join('.', name[(name.LastIndexOf('/') + 1)..].Split('.').Take(2)), out var found) ? found : null;
+    public static SegmentName? SegmentOf(string name) =>
+        SegmentName.TryParse(string.Join('.', name[(name.LastIndexOf('/') + 1)..].Split('.').Take(2)), out var found) ? found : null;
 
     /// <summary>Parses the last LSN from the name of a shard's object; null for other names.</summary>
     public static Lsn? LastOf(string name)
     {
         var file = name.AsSpan(name.LastIndexOf('/') + 1);
-        var isSegment = file.StartsWith(Log.SegmentName.Prefix, StringComparison.Ordinal) && file.Length > 37;
+        var isSegment = file.StartsWith(SegmentName.Prefix, StringComparison.Ordinal) && file.Length > 37;
         var digits = isSegment ? file.Slice(21, 16) : name.Contains("/snapshots/", StringComparison.Ordinal) && file.Length > 16
             ? file[..16]
             : default;

@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Finds the snapshot whose parts a layered snapshot may list as its own (docs/design/archive.md).

@@ -1,6 +1,7 @@
+using Cluster.Storage.Archive;
 using Cluster.Storage.Snapshots;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>A part of a snapshot's stream, which is its manifest and then its files in order, without framing.</summary>
 internal readonly record struct SnapshotPart(SnapshotPosition Start, long Bytes)

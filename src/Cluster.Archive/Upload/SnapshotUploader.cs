@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Threading;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Uploads a snapshot in parts. The side object is written last, so an interrupted upload is not a snapshot. Retention deletes abandoned

@@ -1,7 +1,6 @@
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Manages the tails that this process uploaded. Deletes those superseded by verified segments or merged tails. Merges the rest, so that a

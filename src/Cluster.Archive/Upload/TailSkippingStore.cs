@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// An archiver's view of a bucket that denies deletes, in which a deleted tail is no longer listed. Any thread.

@@ -1,7 +1,8 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Memory;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Uploads the records committed since the last round, as one object for all shards that this node leads. One round at a time.

@@ -1,7 +1,7 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>Where a new leader resumes archiving a shard.</summary>
 /// <param name="Head">

@@ -3,7 +3,7 @@ using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>State shared by all uploaders of a node.</summary>
 internal sealed class UploadContext

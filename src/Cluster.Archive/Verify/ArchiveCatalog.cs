@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Keys;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;

@@ -1,7 +1,8 @@
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>One of several clusters in a place, and when it wrote there, by the store's clock. A restore starts a new one.</summary>
 /// <param name="Info">Its newest description that can be read.</param>

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Snapshots;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>Checks the hashes and content of an object's files against its side object, in one pass and constant memory.</summary>
 internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveVerifyOptions options)

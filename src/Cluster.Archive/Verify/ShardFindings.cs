@@ -1,8 +1,9 @@
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>Turns a shard's chains into findings for the operator.</summary>
 internal static class ShardFindings

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>Coefficient × 10^Exponent. The BSON library has no arithmetic for Decimal128, and System.Decimal has fewer digits.</summary>
 internal readonly record struct ExactNumber(BigInteger Coefficient, int Exponent)

@@ -1,7 +1,7 @@
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 internal interface IValueTest
 {

@@ -1,7 +1,7 @@
 using System.Globalization;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>Reads an ISO 8601 date, as UTC unless it has an offset. The BSON library would guess at 01/02/2026 or 12:00.</summary>
 internal static class IsoDate

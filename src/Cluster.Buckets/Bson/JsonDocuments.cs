@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>Reads objects, and arrays of objects, from text that may arrive in pieces. Line breaks may be anywhere.</summary>
 internal sealed class JsonDocuments

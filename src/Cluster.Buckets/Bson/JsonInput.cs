@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>Reads strict JSON with the type wrappers of Extended JSON. The BSON library's own parser has no depth limit.</summary>
 internal static class JsonInput

@@ -5,7 +5,7 @@ using System.Text.Json;
 using MongoDB.Bson;
 using MongoDB.Bson.IO;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 internal enum JsonForm
 {

@@ -4,7 +4,7 @@ using System.Numerics;
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>
 /// Encodes values as keys (docs/formats/bucket.md). Filters, sorts and indexes all compare these bytes, so they agree.

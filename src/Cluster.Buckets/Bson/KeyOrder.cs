@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 internal static class KeyOrder
 {

@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>The rules by which an index got its keys (docs/formats/bucket.md). Filters and sorts always follow the second.</summary>
 internal enum KeyVersion

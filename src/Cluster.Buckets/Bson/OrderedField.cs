@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>A field of an index or a sort.</summary>
 internal sealed record OrderedField(FieldPath Path, bool IsDescending)

@@ -6,7 +6,7 @@ using MongoDB.Bson.IO;
 using MongoDB.Bson.Serialization;
 using MongoDB.Bson.Serialization.Serializers;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>Converts and validates BSON bytes. Whatever passes <see cref="Validate"/> can be decoded.</summary>
 internal static class RawBson

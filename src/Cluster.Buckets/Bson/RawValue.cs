@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>A BSON value in place. Enumerating a document or an array yields its elements.</summary>
 internal readonly ref struct RawValue(BsonType type, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> name = default)

@@ -1,6 +1,6 @@
 using System.Text.Encodings.Web;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Bson;
 
 /// <summary>The relaxed JSON encoder, except that it leaves characters above U+FFFF, such as emoji, unescaped.</summary>
 internal sealed unsafe class ReadableEncoder : JavaScriptEncoder

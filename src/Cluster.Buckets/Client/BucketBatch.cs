@@ -1,3 +1,4 @@
+using Cluster.Buckets.Client;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;

@@ -1,7 +1,9 @@
 using System.Linq.Expressions;
-using Cluster.Storage;
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Commands;
+using Cluster.Storage.Threading;
 using MongoDB.Bson;
-using static Cluster.Buckets.CommandArguments;
+using static Cluster.Buckets.Client.CommandArguments;
 
 namespace Cluster.Buckets;
 

@@ -4,9 +4,10 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>
 /// Sends commands to a cluster's HTTP ports, and repeats them on other nodes.

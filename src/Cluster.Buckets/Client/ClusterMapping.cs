@@ -1,6 +1,7 @@
+using Cluster.Buckets.Commands;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>
 /// The mapping of a bucket in a cluster. A client names its own with each request, once it has mapped a type.

@@ -1,6 +1,7 @@
+using Cluster.Buckets.Commands;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>Writes what <see cref="BucketArguments"/> reads, for one write.</summary>
 internal sealed class CommandArguments(TypedDocuments types, FindFirst find)

@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
-using Cluster.Storage;
+using Cluster.Buckets.Commands;
+using Cluster.Buckets.Writes;
+using Cluster.Storage.Threading;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>Runs commands on a file, never on the caller's thread.</summary>
 internal sealed class FileChannel(Bucket bucket, bool ownsBucket) : IBucketChannel

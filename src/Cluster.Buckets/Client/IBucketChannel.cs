@@ -1,6 +1,7 @@
+using Cluster.Buckets.Commands;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>Takes <see cref="BucketCommands"/> to a bucket.</summary>
 internal interface IBucketChannel : IDisposable

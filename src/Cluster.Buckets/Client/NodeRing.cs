@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>The nodes that a client was given, and the one that it uses. It never learns others, which would get its password.</summary>
 internal sealed class NodeRing

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Client;
 
 /// <summary>The documents of a successful HTTP reply.</summary>
 internal sealed class ReplyLines(HttpResponseMessage response, TimeSpan patience) : IDisposable

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Commands;
 
 /// <summary>The JSON object of a command. It rejects names that nothing has read, so that a typing error cannot widen a query.</summary>
 internal sealed class BucketArguments(BsonDocument values)

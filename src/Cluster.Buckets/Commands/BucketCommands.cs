@@ -1,6 +1,7 @@
+using Cluster.Buckets.Client;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Commands;
 
 /// <summary>Yields the reply as BSON documents. A write has committed when this returns; a read may run during the enumeration.</summary>
 internal delegate IEnumerable<byte[]> BucketCommand(Bucket bucket, CancellationToken cancellation);

@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Commands;
 
 /// <summary>The reply of a command in portions. The command begins with the first read.</summary>
 internal sealed class CommandResults(BucketCommand command, Bucket bucket, CancellationToken cancellation) : IDisposable

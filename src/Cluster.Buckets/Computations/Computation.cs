@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Computations;
 
 /// <summary>
 /// A value that is computed from a document as .NET computes it (docs/formats/bucket-computation.md). The program is nested arrays, each

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Computations;
 
 internal sealed class ComputedFilter(Computation test) : Filter
 {

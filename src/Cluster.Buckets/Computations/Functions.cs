@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Computations;
 
 /// <summary>The operators, methods and properties of a <see cref="Computation"/>, under their .NET names.</summary>
 internal static class Functions

@@ -3,7 +3,7 @@ using System.Numerics;
 using System.Text.Json;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Computations;
 
 /// <summary>The .NET values of a <see cref="Computation"/>, and their stored forms.</summary>
 internal static class Scalars

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Computations;
 
 /// <summary>How a <see cref="Computation"/> compares strings.</summary>
 internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)

@@ -1,6 +1,6 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Writes;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>Checks all pages, all documents, and that each index has exactly the keys of the documents.</summary>
 internal static class BucketVerifier

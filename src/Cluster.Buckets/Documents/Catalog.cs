@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using Cluster.Storage.Buckets;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct CatalogCounters

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Buckets;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
 internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOffset now)

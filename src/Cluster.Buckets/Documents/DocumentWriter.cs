@@ -1,7 +1,6 @@
-using Cluster.Storage.Buckets;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>Keeps documents, indexes and changes consistent within a transaction. After a failure the transaction must roll back.</summary>
 internal sealed class DocumentWriter

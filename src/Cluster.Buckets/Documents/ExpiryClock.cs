@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>
 /// The time by which documents expire: the time of day, but after a leap forward the steady clock for a day. So a wrong clock that is set

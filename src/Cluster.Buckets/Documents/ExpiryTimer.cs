@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>Deletes the expired documents of a file in ordinary transactions. A replica gets those, and never asks its own clock.</summary>
 internal sealed class ExpiryTimer(Bucket bucket, BucketOptions options) : IDisposable

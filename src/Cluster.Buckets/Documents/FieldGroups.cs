@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>Splits the fields of an index or a sort into those that stand alone and those that may pass through one array.</summary>
 internal sealed class FieldGroups<T>

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>
 /// Yields the rows of an index on several fields: one key per field. Fields that pass through one array take their keys from the same

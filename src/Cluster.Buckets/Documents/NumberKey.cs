@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using Cluster.Storage.Buckets;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 /// <summary>A record number or a change's sequence as a tree key.</summary>
 [InlineArray(sizeof(long))]

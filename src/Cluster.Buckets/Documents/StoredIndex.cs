@@ -1,8 +1,7 @@
 using System.Security.Cryptography;
-using Cluster.Storage.Buckets;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Documents;
 
 [Flags]
 internal enum IndexTraits : byte

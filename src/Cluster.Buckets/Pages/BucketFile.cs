@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
-using Cluster.Buckets;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>The main file and its lock. Only a checkpoint writes it. A file without bytes is an empty bucket.</summary>
 internal sealed class BucketFile : IDisposable
@@ -30,7 +30,7 @@ internal sealed class BucketFile : IDisposable
                 throw new BucketException(BucketError.Busy, $"{path} is already open, in this process or in another");
 
             // Windows makes the name of a new file durable only so.
-            if (Platform.IsPortable && !readOnly && Data.Length == 0) Data.Sync();
+            if (CurrentPlatform.IsPortable && !readOnly && Data.Length == 0) Data.Sync();
         }
         catch
         {
@@ -62,7 +62,7 @@ internal sealed class BucketFile : IDisposable
     public void Dispose()
     {
         // A child process shares the descriptor between fork and exec, so closing alone may not release the lock at once.
-        if (_lock is { IsClosed: false }) Platform.Files.Unlock(_lock);
+        if (_lock is { IsClosed: false }) CurrentPlatform.Files.Unlock(_lock);
         Data.Dispose();
     }
 

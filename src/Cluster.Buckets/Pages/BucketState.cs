@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>What the file header and a commit frame store. The default is an empty bucket.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]

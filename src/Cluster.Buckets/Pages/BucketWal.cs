@@ -1,9 +1,8 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using Cluster.Buckets;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>
 /// The write-ahead log of a bucket (docs/formats/bucket.md). One caller at a time, except for reads of <see cref="Data"/>.

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>One consistent state of the pages. A returned page is valid only while the reader is open.</summary>
 internal interface IPageReader

@@ -1,6 +1,6 @@
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>The files of a bucket in memory. They have no names: each is new, and lives as long as its handle.</summary>
 internal sealed class MemoryFiles : IFileLayer

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>Names one committed state. The default is the empty bucket, from which every history descends.</summary>
 [StructLayout(LayoutKind.Sequential)]

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 internal enum PageType : byte
 {

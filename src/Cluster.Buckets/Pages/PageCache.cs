@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>The newest committed version of some pages. Set-associative with second-chance eviction. Lookups take no lock.</summary>
 internal sealed class PageCache(int capacity)

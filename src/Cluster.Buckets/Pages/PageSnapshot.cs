@@ -1,8 +1,8 @@
 using System.Runtime.ExceptionServices;
-using Cluster.Buckets;
-using Cluster.Storage.Files;
+using Cluster.Storage;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>One committed state, for one reader. It keeps the pages that later commits replace, so it delays no checkpoint.</summary>
 internal sealed class PageSnapshot(Pager pager, BucketState state) : IPageReader, IDisposable

@@ -1,6 +1,4 @@
-using Cluster.Buckets;
-
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>The pages that the writer has changed or received. Nothing is visible before the commit. After a failure, dispose it.</summary>
 internal sealed class PageTransaction(Pager pager, BucketState before, long generation) : IPageReader, IDisposable

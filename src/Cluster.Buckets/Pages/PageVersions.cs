@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>Orders pages by their last change. Replication sends them in this order.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]

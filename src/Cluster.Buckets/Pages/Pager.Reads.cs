@@ -1,6 +1,4 @@
-using Cluster.Buckets;
-
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>
 /// This part serves readers. The pager has only the newest version of each page.

@@ -1,7 +1,6 @@
-using Cluster.Buckets;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 internal sealed record PagerOptions(IFileLayer Files, bool ReadOnly, int CachePages, int CheckpointPages);
 

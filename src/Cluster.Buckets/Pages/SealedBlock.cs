@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Pages;
 
 /// <summary>The shape of all bucket headers: 64 bytes with packed fields at the start and their CRC-32C at the end.</summary>
 internal static class SealedBlock
@@ -19,7 +20,7 @@ internal static class SealedBlock
         BinaryPrimitives.WriteUInt32LittleEndian(block[ChecksumOffset..], Crc32C.Compute(block[..ChecksumOffset]));
     }
 
-    public static void Write<T>(Files.IDataFile file, long offset, in T fields)
+    public static void Write<T>(IDataFile file, long offset, in T fields)
         where T : unmanaged
     {
         Span<byte> block = stackalloc byte[Size];
@@ -34,7 +35,7 @@ internal static class SealedBlock
             ? MemoryMarshal.Read<T>(block)
             : null;
 
-    public static T? Read<T>(Files.IDataFile file, long offset)
+    public static T? Read<T>(IDataFile file, long offset)
         where T : unmanaged
     {
         Span<byte> block = stackalloc byte[Size];

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Patterns;
 
 internal enum Anchor { None, Start, LineStart, End, LastLineEnd, LineEnd, Boundary, NoBoundary }
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Patterns;
 
 /// <summary>Reads the part of PCRE's syntax that needs no backtracking, and refuses the rest.</summary>
 /// <param name="sizeLeft">What the query's other patterns have left of <see cref="SizeMax"/>.</param>

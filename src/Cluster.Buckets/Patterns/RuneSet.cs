@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Patterns;
 
 /// <summary>The characters that one step of a pattern accepts.</summary>
 internal sealed class RuneSet

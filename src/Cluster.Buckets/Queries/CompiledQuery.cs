@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A validated query, independent of any bucket.</summary>
 internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)

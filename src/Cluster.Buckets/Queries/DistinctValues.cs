@@ -1,6 +1,7 @@
+using Cluster.Storage.Memory;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Collects the different values of a field. An array counts as its elements.</summary>
 internal sealed class DistinctValues(FieldPath path, MemoryLease lease) : IValueTest

@@ -1,7 +1,8 @@
 using System.Globalization;
+using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A compiled update. Every step sees the document as it was before the update.</summary>
 internal sealed class DocumentUpdate

@@ -1,6 +1,7 @@
+using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A compiled condition. It reads BSON bytes and allocates nothing.</summary>
 internal abstract class Filter

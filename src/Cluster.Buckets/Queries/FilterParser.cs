@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Compiles the conditions of one query or update. It adds the intervals that a condition implies, for the planner.</summary>
 /// <param name="isVersion1">Compare fractions, and missing fields in arrays, as release 0.2.0 did.</param>

@@ -1,7 +1,7 @@
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Matches everything, but fails on a document that has the field only in another case.</summary>
 internal sealed class NameCheck(FieldPath path) : Filter, IValueTest

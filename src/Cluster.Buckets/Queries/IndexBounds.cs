@@ -1,6 +1,4 @@
-using Cluster.Storage.Buckets;
-
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>
 /// Finds the scans of one index that serve a query. Invariant: each reaches every matching document.

@@ -1,6 +1,4 @@
-using Cluster.Storage.Buckets;
-
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A way to read one index.</summary>
 /// <param name="Ranges">Ascending and disjoint.</param>

@@ -1,4 +1,4 @@
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A set of keys. Each bound stands for all keys that begin with it, so a rank byte alone bounds a type.</summary>
 internal readonly record struct KeyInterval(byte[] Low, bool IncludesLow, byte[] High, bool IncludesHigh, bool IsPoint = false)

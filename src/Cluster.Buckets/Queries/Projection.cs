@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>A tree of the field names to pick or to omit. It applies to each element of an array.</summary>
 internal sealed class Projection(bool picks)

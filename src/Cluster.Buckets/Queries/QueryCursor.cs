@@ -1,6 +1,7 @@
-using Cluster.Storage.Buckets;
+using Cluster.Buckets.Patterns;
+using Cluster.Storage.Memory;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Runs a query on one state of the pages. It holds one document at a time; a sort without an index holds keys only.</summary>
 internal sealed class QueryCursor : IDisposable

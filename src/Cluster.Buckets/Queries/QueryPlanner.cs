@@ -1,7 +1,6 @@
-using Cluster.Storage.Buckets;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <param name="Scans">Empty if all documents must be read.</param>
 /// <param name="Trial">A scan in the requested order that is likely to reach the limit within <paramref name="TrialDocuments"/>.</param>

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Parts of a filter that a node of release 0.3.0 takes for true, so that it still serves the programs of that release.</summary>
 internal static class Riders

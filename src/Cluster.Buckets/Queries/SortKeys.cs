@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Finds the keys by which a document sorts: the first in the order. Fields of one array take them from one element.</summary>
 internal sealed class SortKeys(int columns, IEnumerable<(int Column, OrderedField Field)> fields)

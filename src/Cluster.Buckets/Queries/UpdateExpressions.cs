@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Compiles the values of an update. A result shares nothing with the document or with the update.</summary>
 internal sealed class UpdateExpressions(DateTimeOffset now, FilterParser filters)

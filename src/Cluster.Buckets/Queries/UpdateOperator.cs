@@ -1,7 +1,7 @@
 using System.Globalization;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>
 /// Compiles one of MongoDB's update operators for one field. Its operand is data, never an expression.

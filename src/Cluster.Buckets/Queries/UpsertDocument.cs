@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Queries;
 
 /// <summary>Builds the document that an upsert inserts: the fields that a valid filter fixes to one value, and then the update.</summary>
 internal static class UpsertDocument

@@ -3,11 +3,10 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Cluster.Actors.Wire;
-using Cluster.Buckets;
 using Cluster.Storage.Checksums;
 using K4os.Compression.LZ4;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <param name="BaseSequence">Null for a whole page, 0 for a delta from zeros, else the version that the delta changes.</param>
 internal readonly record struct BatchPage(PageVersion Version, long? BaseSequence, ReadOnlyMemory<byte> Bytes);

@@ -1,6 +1,4 @@
-using Cluster.Buckets;
-
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <summary>
 /// Applies batches. The caller holds the writer's lock, except to read the cursor.

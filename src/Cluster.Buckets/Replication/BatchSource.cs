@@ -1,6 +1,4 @@
-using Cluster.Buckets;
-
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <summary>Makes the batches that bring a replica from its cursor to the current state. Thread-safe.</summary>
 internal sealed class BatchSource(Pager pager, BatchCodec codec) : IDisposable

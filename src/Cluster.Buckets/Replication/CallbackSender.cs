@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using Cluster.Storage;
-using Cluster.Storage.Buckets;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <summary>
 /// Pushes batches to a callback, one attempt at a time. It queues no pages: a cursor says which are dirty.

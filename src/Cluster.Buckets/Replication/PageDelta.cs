@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Buckets;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <summary>The runs of 8-byte words in which a page differs from an older version of it, or from zeros.</summary>
 internal static class PageDelta

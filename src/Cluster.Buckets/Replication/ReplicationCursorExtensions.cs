@@ -1,6 +1,4 @@
-using Cluster.Storage.Buckets;
-
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Replication;
 
 /// <summary>A cursor in terms of commits and pages.</summary>
 internal static class ReplicationCursorExtensions

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Buckets;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Trees;
 
 /// <summary>A value that is too large for a cell. The cell holds its length and the first of its linked pages.</summary>
 internal readonly record struct OverflowChain(int Length, int First)

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Trees;
 
 /// <summary>A position in a B+tree that does not change meanwhile. Key and value are valid until the cursor moves.</summary>
 internal sealed class TreeCursor : IDisposable

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Buckets;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Trees;
 
 /// <summary>
 /// A page of a B+tree: sorted slots at the start, cells at the end, zeros between. The value of a branch cell is a child.

@@ -1,7 +1,6 @@
 using System.Collections;
-using Cluster.Buckets;
 
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Trees;
 
 /// <summary>Checks the order of each tree, and that every page has exactly one owner and is intact on the disk.</summary>
 internal sealed class TreeVerifier(PageSnapshot pages, CancellationToken cancellation = default)

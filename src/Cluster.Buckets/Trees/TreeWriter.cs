@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Buckets;
+namespace Cluster.Buckets.Trees;
 
 /// <summary>
 /// Changes B+trees of byte keys, which compare bytewise and are shorter than 1,000 bytes.

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>What a bucket knows of one type: its id, its type marker, and the members that filters, updates and sorts name.</summary>
 internal sealed class ClassMap

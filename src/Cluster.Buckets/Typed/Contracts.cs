@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>The serializer's contracts under one mapping. Every name and value that a typed call uses comes from them.</summary>
 internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)

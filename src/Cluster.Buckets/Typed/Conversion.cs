@@ -1,7 +1,7 @@
 using System.Text.Json;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Loads objects under one mapping, and writes them under the newest. Converting a document again changes nothing.</summary>
 internal sealed class Conversion(

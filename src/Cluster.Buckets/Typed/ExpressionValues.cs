@@ -5,7 +5,7 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Computes the parts of an expression that do not depend on the document, and undoes the compiler's conversions.</summary>
 internal static class ExpressionValues

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Resolves contracts with the public fields that are data. Nobody has asked for those, so none may make a type fail.</summary>
 internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) : JsonNamingPolicy, IJsonTypeInfoResolver

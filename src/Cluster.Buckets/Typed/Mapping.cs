@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>How the versions of <see cref="BucketMapping"/> differ, and how a file tells its own.</summary>
 internal sealed record Mapping(BucketMapping Version, bool IsNative)

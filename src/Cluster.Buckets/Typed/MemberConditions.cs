@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Writes the filters that test a member as the loaded object has it.</summary>
 internal static class MemberConditions

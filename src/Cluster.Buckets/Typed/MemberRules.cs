@@ -8,7 +8,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson.Serialization.Attributes;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Changes the serializer's contracts, whose defaults suit messages: here a member comes back, or its write fails.</summary>
 internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping)

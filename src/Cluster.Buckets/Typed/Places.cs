@@ -1,8 +1,8 @@
 using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
-using static Cluster.Buckets.ExpressionValues;
+using static Cluster.Buckets.Typed.ExpressionValues;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Finds the stored places that the expressions in a lambda name.</summary>
 internal sealed class Places(LambdaExpression lambda, StoredMember root)

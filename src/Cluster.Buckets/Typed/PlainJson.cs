@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>A document as the serializer reads it, without type wrappers. A converter can ask for the stored value at its token.</summary>
 internal sealed class PlainJson(byte[] bson)

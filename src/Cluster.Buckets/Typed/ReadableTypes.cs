@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Knows what the serializer can write but not create. A setter for such a member would make its owner unreadable.</summary>
 internal sealed class ReadableTypes(JsonSerializerOptions options, Mapping mapping)

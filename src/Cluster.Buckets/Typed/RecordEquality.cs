@@ -3,9 +3,9 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using static System.Linq.Expressions.Expression;
-using static Cluster.Buckets.ExpressionValues;
+using static Cluster.Buckets.Typed.ExpressionValues;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Rewrites a comparison of records as the comparisons of members that the compiler has generated for it.</summary>
 internal sealed class RecordEquality(Contracts contracts, ParameterExpression document) : ExpressionVisitor

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 using MongoDB.Bson.Serialization.Attributes;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>A place in the stored form of a type. Its name and its values come from the contracts that write the documents.</summary>
 internal sealed record StoredMember(Type Type, Contracts Contracts)

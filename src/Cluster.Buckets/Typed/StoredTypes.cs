@@ -1,7 +1,7 @@
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// An object has only the text of a date, id or decimal that it holds as a string or as untyped JSON. When it replaces its document, such

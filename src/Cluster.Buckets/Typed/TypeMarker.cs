@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
-using static Cluster.Buckets.MemberConditions;
+using static Cluster.Buckets.Typed.MemberConditions;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>The field that says which subclass a document is.</summary>
 /// <param name="Base">The type that lists the subclasses.</param>

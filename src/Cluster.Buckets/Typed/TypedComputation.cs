@@ -3,9 +3,9 @@ using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using MongoDB.Bson;
-using static Cluster.Buckets.ExpressionValues;
+using static Cluster.Buckets.Typed.ExpressionValues;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Translates a C# expression into the program of a <see cref="Computation"/>, or refuses it.</summary>
 internal sealed class TypedComputation(LambdaExpression lambda, StoredMember root)

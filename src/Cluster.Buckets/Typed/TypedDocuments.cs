@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Reads the first match. In a transaction, the task is always complete.</summary>
 internal delegate Task<BsonDocument?> FindFirst(BucketQuery query);

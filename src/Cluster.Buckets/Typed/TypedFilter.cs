@@ -1,11 +1,12 @@
 using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
+using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 using static System.Linq.Expressions.ExpressionType;
-using static Cluster.Buckets.ExpressionValues;
-using static Cluster.Buckets.MemberConditions;
+using static Cluster.Buckets.Typed.ExpressionValues;
+using static Cluster.Buckets.Typed.MemberConditions;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// Translates a C# condition on one parameter into a filter, or refuses it. A part becomes plain operators, which indexes serve, or else

@@ -1,7 +1,7 @@
 using System.Linq.Expressions;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Translates a key of a sort: into its field if the stored values have its order, or else into a computation.</summary>
 internal static class TypedSort

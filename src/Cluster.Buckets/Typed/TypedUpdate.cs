@@ -1,9 +1,9 @@
 using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
-using static Cluster.Buckets.ExpressionValues;
+using static Cluster.Buckets.Typed.ExpressionValues;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 internal interface ITypedUpdate
 {

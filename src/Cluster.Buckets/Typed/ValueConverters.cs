@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MongoDB.Bson;
 using static System.FormattableString;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>The values that JSON lacks. They are written as Extended JSON. Most are read from plain JSON without a converter.</summary>
 internal static class ValueConverters

@@ -1,8 +1,8 @@
 using System.Linq.Expressions;
 using MongoDB.Bson;
-using static Cluster.Buckets.MemberConditions;
+using static Cluster.Buckets.Typed.MemberConditions;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Typed;
 
 /// <summary>Collects the filters that fail a write on a match which it may not have meant.</summary>
 internal sealed class WriteChecks(LambdaExpression lambda, ClassMap map) : ExpressionVisitor

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <param name="Run">Returns the reply. It may run again after a rollback.</param>
 /// <param name="Request">Set if the write may arrive more than once.</param>

@@ -1,7 +1,7 @@
 using System.Text;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <summary>An error as a document, for HTTP and for receipts.</summary>
 internal static class ErrorReply

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Buckets;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <summary>
 /// The outcomes of recent requests, in the tree of changes before its first change (docs/formats/bucket.md).

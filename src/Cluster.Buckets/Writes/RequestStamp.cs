@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <summary>What all attempts of one write have in common.</summary>
 /// <param name="Name">The request's id, which begins with its time, and a hash of its user.</param>

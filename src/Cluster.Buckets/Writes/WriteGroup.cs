@@ -1,7 +1,6 @@
 using Cluster.Storage;
-using Cluster.Storage.Buckets;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <summary>Runs writes one after another for one commit. A write that fails leaves those before it as they were.</summary>
 internal sealed class WriteGroup : IDisposable

@@ -1,6 +1,6 @@
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 
-namespace Cluster.Buckets;
+namespace Cluster.Buckets.Writes;
 
 /// <summary>
 /// Lets waiting writes share a commit (docs/design/buckets.md). Thread-safe. Callers bound it: each waits for its write.

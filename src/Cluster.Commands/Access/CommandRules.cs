@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>The rules `+x` and `-x` of a selector, in their order. The last one that covers a command decides.</summary>
 internal sealed class CommandRules

@@ -1,6 +1,7 @@
 using System.Globalization;
+using Cluster.Commands.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>The databases that a selector allows: `alldbs`, `resetdbs` or `db=1,2`.</summary>
 /// <param name="Listed">In rising order; null allows all. It may name databases that only another server has.</param>

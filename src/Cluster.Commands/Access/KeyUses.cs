@@ -26,15 +26,15 @@ public enum KeyUse
 /// <summary>A command that is not listed here needs the permission to read its keys, and to write them if it is a write.</summary>
 public static class KeyUses
 {
-    private const KeyUse Reads = ReadOnly | Access;
+    private const KeyUse Reads = ReadOnly | KeyUse.Access;
     private const KeyUse Replaces = Overwrite | Update;
-    private const KeyUse Takes = ReadWrite | Access | Delete;
-    private const KeyUse Modifies = ReadWrite | Access | Update;
+    private const KeyUse Takes = ReadWrite | KeyUse.Access | Delete;
+    private const KeyUse Modifies = ReadWrite | KeyUse.Access | Update;
 
     private static readonly (KeyUse Use, string Name)[] Names =
     [
         (ReadOnly, "RO"), (ReadWrite, "RW"), (Overwrite, "OW"), (Remove, "RM"),
-        (Access, "access"), (Update, "update"), (Insert, "insert"), (Delete, "delete"),
+        (KeyUse.Access, "access"), (Update, "update"), (Insert, "insert"), (Delete, "delete"),
     ];
 
     private static readonly FrozenDictionary<string, (KeyUse First, KeyUse Others)> ByCommand = new (KeyUse, KeyUse?, string)[]
@@ -57,7 +57,7 @@ public static class KeyUses
         (Takes, Overwrite | Insert, "renamenx"),
         (Reads, Replaces, "copy sort georadius georadiusbymember"),
         (Replaces, Reads, "bitop sdiffstore sinterstore sunionstore zdiffstore zinterstore zunionstore zrangestore geosearchstore"),
-        (ReadWrite | Access | Insert, Reads, "pfmerge"),
+        (ReadWrite | KeyUse.Access | Insert, Reads, "pfmerge"),
     }.SelectMany(row => row.Item3.Split(' ').Select(name => KeyValuePair.Create(name, (row.Item1, row.Item2 ?? row.Item1))))
         .ToFrozenDictionary(StringComparer.Ordinal);
 

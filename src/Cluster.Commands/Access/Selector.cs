@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Access;
 
 namespace Cluster.Commands;
 

@@ -1,9 +1,10 @@
 using System.Numerics;
+using Cluster.Commands.Requests;
 using Cluster.Storage.Keys;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Bitmaps;
 
 /// <summary>The commands that treat a string as a sequence of bits.</summary>
 internal static class BitCommands

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Bitmaps;
 
 /// <summary>BITFIELD: integers of any width at any bit offset of a string.</summary>
 internal static class BitFieldCommands

@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Bitmaps;
 
 /// <summary>
 /// A copy of the bytes of a string that hold a range of its bits. Offsets count from the start of the string, and bit 0 is the highest

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.Intrinsics;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// An inner node of a <see cref="Tree"/>, with the child that a search has taken. Its page has an entry per child: the lowest key that the

@@ -1,3 +1,6 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Hashes;
+
 namespace Cluster.Commands;
 
 /// <summary>

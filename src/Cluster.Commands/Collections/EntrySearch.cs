@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// Walks through the entries of a page. Most of a command's own work is done here, so keys are told apart by eight of their bytes before

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Hashes;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>The bytes of one page while a command runs. An empty page is not stored.</summary>
 internal sealed class Page : ByteBuffer

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Hashes;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// The subtrees that large removals have cut from the trees of an open collection (C36). The leader frees them in steps.

@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Commands;
 
 // The newest entries at one end of a list or stream lie in the head, so that most pushes read and write no page (C30).

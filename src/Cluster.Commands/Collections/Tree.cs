@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Lists;
 
 namespace Cluster.Commands;
 

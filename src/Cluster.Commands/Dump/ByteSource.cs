@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// Reads a file or connection through a buffer of a fixed size, and counts its bytes. It blocks. A span is valid until the next call.

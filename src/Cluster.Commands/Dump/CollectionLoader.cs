@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
-using static Cluster.Commands.DumpFormatException;
+using Cluster.Commands.Streams;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Adds the content of a payload to a collection. A member that it has already makes the payload invalid.</summary>
 internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : IValueSink

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Encoded items, which the format wants after their number.</summary>
 internal sealed class CountedBytes : ByteBuffer

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>CRC-64/REDIS, eight bytes at a time.</summary>
 internal static class Crc64

@@ -1,8 +1,8 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Usage;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// DUMP and RESTORE, with the payloads of Redis. APPEND is an addition: it adds a payload to an existing collection, so that one that is

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Expiry;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>The content of a payload or file is malformed, or of an unknown kind.</summary>
 internal sealed class DumpFormatException(string cause = "the data is malformed") : Exception(cause)

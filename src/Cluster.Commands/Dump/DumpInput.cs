@@ -1,7 +1,7 @@
 using Cluster.Storage.Keys;
-using static Cluster.Commands.DumpFormatException;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// Reads lengths and strings, from a payload in memory or from a <see cref="ByteSource"/>. Anything out of bounds throws

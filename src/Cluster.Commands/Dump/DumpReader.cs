@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using static Cluster.Commands.DumpFormatException;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Decodes a value of any encoding, element by element (docs/formats/rdb.md).</summary>
 /// <param name="keys">Lends the buffers. Without it they are the reader's own, and it is meant to be reused.</param>

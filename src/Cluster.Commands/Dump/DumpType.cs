@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>A type of Redis and its encoding. The low byte is what a payload or file has.</summary>
 internal enum DumpType

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Streams;
 
 namespace Cluster.Commands;
 

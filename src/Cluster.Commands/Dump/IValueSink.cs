@@ -1,4 +1,6 @@
-namespace Cluster.Commands;
+using Cluster.Commands.Streams;
+
+namespace Cluster.Commands.Dump;
 
 internal readonly record struct StreamCounters(StreamId Last, StreamId MaxDeleted, long Added);
 

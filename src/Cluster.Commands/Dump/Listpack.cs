@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using static Cluster.Commands.DumpFormatException;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// Redis's packed sequence of strings and integers: `u32 bytes, u16 elements`, the elements, and an end mark. Each element is followed by

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>The LZF format: runs of literal bytes, and references to earlier output.</summary>
 internal static class Lzf

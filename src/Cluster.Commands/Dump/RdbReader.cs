@@ -1,9 +1,9 @@
 using System.Collections;
 using System.Globalization;
 using System.Text;
-using static Cluster.Commands.DumpFormatException;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>What a record of an RDB file begins with, unless it is a key.</summary>
 internal enum RdbCode : byte

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Writes an RDB file. It must be able to seek and read, because a large collection's count is known only at its end.</summary>
 internal sealed class RdbWriter

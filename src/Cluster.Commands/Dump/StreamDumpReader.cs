@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using static Cluster.Commands.DumpFormatException;
+using Cluster.Commands.Streams;
+using static Cluster.Commands.Dump.DumpFormatException;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Decodes one stream. <see cref="StreamEncoder"/> describes the layout.</summary>
 internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text, ByteBuffer fields, ByteBuffer items)

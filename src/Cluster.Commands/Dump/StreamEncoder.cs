@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Streams;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// A stream is its nodes, its counters and its groups. A node is the ID that its entries are relative to, and a listpack. That begins with

@@ -1,4 +1,6 @@
-namespace Cluster.Commands;
+using Cluster.Commands.Streams;
+
+namespace Cluster.Commands.Dump;
 
 /// <summary>Encodes one value after the other, in the encodings of <see cref="DumpTypes.For"/>.</summary>
 /// <param name="keys">Those of the command whose work this is, if any.</param>

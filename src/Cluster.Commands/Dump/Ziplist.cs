@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>
 /// What Redis had before the <see cref="Listpack"/>: `u32 bytes, u32 last offset, u16 elements`, the elements, and an end mark. Each

@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Usage;
 
 namespace Cluster.Commands;
 

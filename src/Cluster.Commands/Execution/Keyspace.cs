@@ -1,5 +1,8 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Scripting;
-using Cluster.Storage.Keys;
+using Cluster.Commands.Streams;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Commands;
 

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>A circle, box or polygon around a centre. Its measures are meters from the centre to the edge.</summary>
 internal readonly record struct GeoArea(GeoPoint Centre, bool IsBox, double HalfWidth, double HalfHeight, GeoPolygon? Polygon = null)

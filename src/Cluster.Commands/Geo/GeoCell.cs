@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>
 /// A cell of the grid that halves the map <paramref name="Level"/> times in both directions. Its geohash interleaves the bits of column and

@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.SortedSets;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>A geo index is a <see cref="SortedSet"/> whose scores are geohashes.</summary>
 internal static class GeoCommands

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>A place on a spherical earth, in degrees. The constants and the order of operations give Redis's digits.</summary>
 internal readonly record struct GeoPoint(double Longitude, double Latitude)

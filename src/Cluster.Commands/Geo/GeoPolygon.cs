@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>The corners of a polygon, in a rented buffer. As in Valkey, its edges are straight in longitude and latitude.</summary>
 internal readonly struct GeoPolygon(ByteBuffer corners)

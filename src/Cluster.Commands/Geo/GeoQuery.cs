@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>How a command names its area.</summary>
 internal enum GeoForm

@@ -1,7 +1,8 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Cluster.Commands.SortedSets;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>Answers a <see cref="GeoQuery"/>: it reads the cells that cover the area, and keeps the members that lie within.</summary>
 internal static class GeoSearch

@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Geo;
 
 /// <summary>Reads places and units from arguments, and writes places and distances with Redis's digits.</summary>
 internal static class GeoText

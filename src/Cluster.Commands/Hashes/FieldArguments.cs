@@ -1,4 +1,7 @@
-namespace Cluster.Commands;
+using Cluster.Commands.Requests;
+using Cluster.Commands.Streams;
+
+namespace Cluster.Commands.Hashes;
 
 /// <summary>The arguments of a command that ends in `FIELDS numfields …`. A Try method writes the error when it returns false.</summary>
 internal struct FieldArguments

@@ -1,7 +1,8 @@
+using Cluster.Commands.Requests;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Hashes;
 
 /// <summary>The hash commands that name their fields after FIELDS. Most concern their expiry.</summary>
 internal static class FieldCommands

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Hashes;
 
 /// <summary>
 /// The expiry times of an open hash's fields, in µs of cluster time (docs/design/field-expiry.md). Fields expire together, by one change

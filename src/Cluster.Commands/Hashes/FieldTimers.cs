@@ -1,6 +1,7 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Hashes;
 
 /// <summary>A timer is a page with an expiry time and the name of its collection. By it a leader finds expired fields and trash.</summary>
 internal static class FieldTimers

@@ -1,7 +1,8 @@
+using Cluster.Commands.Sets;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Hashes;
 
 /// <summary>A hash is the table of its collection: fields to values.</summary>
 internal static class HashCommands

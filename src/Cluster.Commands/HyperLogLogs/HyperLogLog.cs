@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.HyperLogLogs;
 
 /// <summary>
 /// The mathematics of a HyperLogLog, on registers of one byte each. The hash and the estimator are those that Redis uses, so both give

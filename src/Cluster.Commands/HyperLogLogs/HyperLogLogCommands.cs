@@ -1,7 +1,7 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.HyperLogLogs;
 
 /// <summary>The commands on strings that hold a HyperLogLog.</summary>
 internal static class HyperLogLogCommands

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.HyperLogLogs;
 
 /// <summary>The string that holds a HyperLogLog, in Redis's sparse or dense form (docs/formats/hyperloglog.md).</summary>
 internal static class HyperLogLogFormat

@@ -1,9 +1,13 @@
 using System.Text;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Journals;
+using Cluster.Commands.Requests;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Expiry;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Import;
 
 /// <summary>
 /// The shard's side of `cluster import` and `cluster export` (docs/design/import.md). The key of an IMPORT command only selects the shard.

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Import;
 
 [Flags]
 internal enum StepOptions : byte

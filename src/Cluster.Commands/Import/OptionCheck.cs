@@ -1,6 +1,6 @@
 using Cluster.Storage.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Import;
 
 /// <summary>Finds unknown options without a shard. Only a command's handler knows its options, so that runs on no keys.</summary>
 internal sealed class OptionCheck

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>Appends and deletes events. An event and its entries in the indexes come and go in one record (C40).</summary>
 internal ref struct EventChanges(Keyspace keys)

@@ -1,7 +1,7 @@
 using static Cluster.Commands.KeyPositions;
-using static Cluster.Commands.PartitionState;
+using static Cluster.Commands.Journals.PartitionState;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>
 /// The server's side of the replicated Akka.Persistence plugin (docs/design/journal.md). A key names a partition, whose data lies in system

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>The arguments of journal commands and the fields of their values. A bad argument ends its command without effects.</summary>
 internal static class JournalFields

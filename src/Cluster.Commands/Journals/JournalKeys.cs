@@ -1,6 +1,6 @@
 using Cluster.Storage.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>The system keys of a journal's partitions (docs/formats/journal.md).</summary>
 internal static class JournalKeys

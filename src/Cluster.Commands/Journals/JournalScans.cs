@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>
 /// Finds what no series lists, among the shard's system keys. A reply has the names of one step, perhaps with repetitions, and then the

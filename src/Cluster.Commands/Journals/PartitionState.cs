@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>
 /// C86: a migration or a drop closes a partition to applications, which therefore never see half of either. The state's first byte says

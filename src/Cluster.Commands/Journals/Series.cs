@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>
 /// Values in the order of their numbers, in a tree of system keys that grows at its end (docs/design/journal.md#series). The head holds

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>An entry of a <see cref="Series"/>: a value, or above height 0 a reference to the node that ends with its number.</summary>
 internal readonly record struct SeriesEntry(long Number, int Height, int ValueAt, int End)

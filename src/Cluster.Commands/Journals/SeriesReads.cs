@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>What recoveries and queries ask. An argument names a series by its kind's letter, followed by the id or tag.</summary>
 internal static class SeriesReads

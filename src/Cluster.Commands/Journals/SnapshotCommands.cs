@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>The snapshots of a persistence id. Each part belongs to a listed snapshot, or to the id's one upload (C44).</summary>
 internal static class SnapshotCommands

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Journals;
 
 /// <summary>Keys of one kind that hold a number: a partition's time (C42), or the end of an id's unfinished deletion (C85).</summary>
 internal readonly ref struct StoredNumber(Keyspace keys, byte kind)

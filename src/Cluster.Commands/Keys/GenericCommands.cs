@@ -1,7 +1,7 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>Commands on keys of any type.</summary>
 internal static class GenericCommands

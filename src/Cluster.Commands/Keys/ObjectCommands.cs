@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Usage;
 using static Cluster.Commands.CommandTraits;
 
 namespace Cluster.Commands;

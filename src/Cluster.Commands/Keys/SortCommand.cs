@@ -1,6 +1,6 @@
 using static Cluster.Commands.CommandTraits;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>SORT and SORT_RO. Text is ordered by its bytes. Patterns reach only the keys of the sorted key's shard.</summary>
 internal ref struct SortCommand

@@ -1,4 +1,6 @@
-namespace Cluster.Commands;
+using Cluster.Commands.Placement;
+
+namespace Cluster.Commands.Keys;
 
 /// <summary>The arguments of SORT. A place is an index of an argument, or 0 if the option is missing.</summary>
 internal struct SortOptions

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>Copies of elements with their weights, for SORT. Equal weights are ordered by the elements' bytes.</summary>
 internal readonly struct SortedElements(Keyspace keys)

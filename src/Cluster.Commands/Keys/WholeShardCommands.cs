@@ -1,3 +1,4 @@
+using Cluster.Commands.Keys;
 using Cluster.Commands.Scripting;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Lists;
 
 /// <summary>
 /// An element of a list that has its own page has a checksum as the key of its entry, so that a search passes it without reading that page.

@@ -1,7 +1,7 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Lists;
 
 /// <summary>A list is the first tree of its collection, used by rank. Its left end has the rank 0.</summary>
 internal static class ListCommands

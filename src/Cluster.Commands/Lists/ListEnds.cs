@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Lists;
 
 /// <summary>The commands that push and pop at the ends of lists.</summary>
 internal static class ListEnds

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Lists;
 
 /// <summary>The commands that look for an element in a list.</summary>
 internal static class ListSearch

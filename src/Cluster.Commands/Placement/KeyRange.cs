@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Commands.Keys;
 
 namespace Cluster.Commands;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Cluster.Commands.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Placement;
 
 /// <summary>The values are on disk and on the wire: append only.</summary>
 internal enum ShardLife : byte

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Commands;
 

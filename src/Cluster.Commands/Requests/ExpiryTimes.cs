@@ -1,7 +1,7 @@
-using Cluster.Storage.Keys;
-using static Cluster.Commands.KeyOptions;
+using Cluster.Storage.Keys.Expiry;
+using static Cluster.Commands.Requests.KeyOptions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Requests;
 
 internal enum ExpiryUnit
 {

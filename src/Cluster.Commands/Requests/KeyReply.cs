@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Requests;
 
 /// <summary>The outcome of a <see cref="KeyRequest"/>. Its bytes are valid until the next one runs.</summary>
 internal readonly ref struct KeyReply(KeyReply.Shape kind, long number = 0, ReadOnlySpan<byte> bytes = default)

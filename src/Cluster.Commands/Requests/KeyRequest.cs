@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Requests;
 
 /// <summary>Checks a command's arguments. For one with several keys, it returns the request for the first.</summary>
 internal delegate KeyRequest RequestParser(CommandArguments arguments);

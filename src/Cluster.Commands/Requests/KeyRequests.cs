@@ -1,8 +1,8 @@
 using Cluster.Storage.Keys;
-using static Cluster.Commands.KeyOptions;
-using static Cluster.Commands.KeyReply;
+using static Cluster.Commands.Requests.KeyOptions;
+using static Cluster.Commands.Requests.KeyReply;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Requests;
 
 /// <summary>Carries out string and expiry commands.</summary>
 internal static class KeyRequests

@@ -1,9 +1,9 @@
 using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyOptions;
+using static Cluster.Commands.Requests.KeyOptions;
 using static Cluster.Commands.KeyPositions;
-using static Cluster.Commands.KeyRequest;
+using static Cluster.Commands.Requests.KeyRequest;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Requests;
 
 /// <summary>The commands that parse into a <see cref="KeyRequest"/>.</summary>
 internal static class RequestCommands

@@ -1,3 +1,5 @@
+using Cluster.Commands.Dump;
+
 namespace Cluster.Commands.Scripting;
 
 /// <summary>The payload of FUNCTION DUMP as in Redis: per library a type byte and its source, then the footer of a DUMP.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Commands.Scripting.Libraries;
+
 namespace Cluster.Commands.Scripting;
 
 /// <summary>Turns the value that a script returns into its reply.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Keys;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 

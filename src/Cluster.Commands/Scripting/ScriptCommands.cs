@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Table;
 using static Cluster.Commands.CommandTraits;
 
 namespace Cluster.Commands.Scripting;

@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.Commands.Scripting.Libraries;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Commands.Scripting;
 

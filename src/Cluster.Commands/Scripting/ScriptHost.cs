@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Commands.Scripting;
 

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 internal enum SetOperation
 {

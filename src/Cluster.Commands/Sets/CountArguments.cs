@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 /// <summary>Counts and limits that the commands of sets and sorted sets read alike.</summary>
 internal static class CountArguments

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 /// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. Entries are distinct, unless the count is negative.</summary>
 internal static class RandomEntries

@@ -1,8 +1,8 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
-using static Cluster.Commands.SetOperation;
+using static Cluster.Commands.Sets.SetOperation;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 /// <summary>A set is the table of its collection: members with empty values.</summary>
 internal static class SetCommands

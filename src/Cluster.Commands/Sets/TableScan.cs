@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 /// <summary>HSCAN, SSCAN and ZSCAN. As in Redis, a small collection comes in one reply, and in its own order.</summary>
 internal struct TableScan

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>What the bounds of a range in a sorted set refer to.</summary>
 internal enum RangeKind

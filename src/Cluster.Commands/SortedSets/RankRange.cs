@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The ranks from <paramref name="Start"/> to below <paramref name="End"/>. An empty range may have any bounds.</summary>
 internal readonly record struct RankRange(long Start, long End)

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The options of ZADD, ZINCRBY and GEOADD, and what the command has done so far.</summary>
 internal struct ScoreUpdate

@@ -1,9 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
+using Cluster.Commands.Sets;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
-using static Cluster.Commands.SetOperation;
+using static Cluster.Commands.Sets.SetOperation;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The commands whose result is a <see cref="Combination"/> with scores.</summary>
 internal static class SortedCombinationCommands

@@ -1,7 +1,8 @@
+using Cluster.Commands.Sets;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The commands that take members from either end of a <see cref="SortedSet"/>.</summary>
 internal static class SortedPopCommands

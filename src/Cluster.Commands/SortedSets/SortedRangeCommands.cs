@@ -1,8 +1,8 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
-using static Cluster.Commands.RangeKind;
+using static Cluster.Commands.SortedSets.RangeKind;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The commands on ranges of a <see cref="SortedSet"/>. Every range becomes ranks, so counts and offsets cost O(log n).</summary>
 internal static class SortedRangeCommands

@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Sets;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The commands on single members of a <see cref="SortedSet"/>.</summary>
 internal static class SortedSetCommands

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>The replies that several commands of sorted sets share. A member and its score are a pair of their own only in RESP3.</summary>
 internal static class SortedSetReplies

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The options of XADD. XTRIM takes those of them that trim.</summary>
 internal struct AddOptions

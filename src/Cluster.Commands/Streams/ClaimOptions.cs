@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The options of XCLAIM and XAUTOCLAIM.</summary>
 internal struct ClaimOptions(long now)

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>A reader in a group. Its times are ms since 1970.</summary>
 /// <param name="SeenAt">When it last tried to read or claim.</param>

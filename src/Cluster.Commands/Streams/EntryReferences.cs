@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>What the removal of entries does about consumer groups: KEEPREF, DELREF or ACKED.</summary>
 internal enum ReferenceRule

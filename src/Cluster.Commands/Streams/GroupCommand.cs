@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>XGROUP: creates and removes consumer groups and their consumers.</summary>
 internal static class GroupCommand

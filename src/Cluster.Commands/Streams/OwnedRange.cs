@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>Consecutive entries of a tree that several groups or consumers share. Each key begins with its owner's number.</summary>
 internal readonly record struct OwnedRange(Tree Tree, long Start, long Count)

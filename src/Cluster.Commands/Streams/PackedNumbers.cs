@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>
 /// A few unsigned numbers, each as its length and its big-endian bytes without leading zeros. The bytes sort as the numbers do, so they

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The commands on the pending entries of a consumer group.</summary>
 internal static class PendingCommands

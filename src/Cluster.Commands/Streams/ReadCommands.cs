@@ -1,6 +1,6 @@
 using static Cluster.Commands.CommandTraits;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>XREAD and XREADGROUP.</summary>
 internal static class ReadCommands

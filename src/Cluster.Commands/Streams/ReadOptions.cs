@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The options of XREAD and XREADGROUP.</summary>
 internal struct ReadOptions

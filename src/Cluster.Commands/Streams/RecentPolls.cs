@@ -1,6 +1,6 @@
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>
 /// When consumers last asked for entries and got none. XINFO shows that time, but a record for each poll would cost a sync on every

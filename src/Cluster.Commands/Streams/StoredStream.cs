@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>
 /// An open stream (docs/formats/stream.md): its entries, its IDs and counters, and the trees of its groups.

@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>Arguments that several stream commands take. A Try method writes the error when it returns false.</summary>
 internal static class StreamArguments

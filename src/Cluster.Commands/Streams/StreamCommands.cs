@@ -1,7 +1,7 @@
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The commands on the entries of a stream.</summary>
 internal static class StreamCommands

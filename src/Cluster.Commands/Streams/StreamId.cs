@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>The ID of a stream entry, written as `millis-sequence`.</summary>
 internal readonly record struct StreamId(ulong Millis, ulong Sequence)

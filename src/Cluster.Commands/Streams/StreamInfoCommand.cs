@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>XINFO: describes a stream, its groups or their consumers.</summary>
 internal static class StreamInfoCommand

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Streams;
 
 /// <summary>Runs the subcommand that argument 1 names. Its arity and its help come from <see cref="SubcommandTable"/>.</summary>
 internal sealed class SubcommandHandlers(string command, params (string Word, DataHandler Handler)[] handlers)

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>
 /// The longest common subsequence of two strings, by dynamic programming. It keeps one row of lengths, and for each pair of positions

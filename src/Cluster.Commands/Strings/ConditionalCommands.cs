@@ -1,7 +1,8 @@
+using Cluster.Commands.Requests;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>Commands that set or delete strings under a condition.</summary>
 internal static class ConditionalCommands

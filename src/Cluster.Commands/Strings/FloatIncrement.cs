@@ -1,4 +1,4 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>INCRBYFLOAT, and the steps that it shares with HINCRBYFLOAT.</summary>
 internal static class FloatIncrement

@@ -1,6 +1,7 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>
 /// A string, or a missing key as an empty one. A small string is its key's value. A large one lies in pages, so that a change of a part, of

@@ -1,7 +1,8 @@
+using Cluster.Commands.Requests;
 using static Cluster.Commands.CommandTraits;
 using static Cluster.Commands.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>The string commands that are not among <see cref="RequestCommands"/>.</summary>
 internal static class StringCommands

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Strings;
 
 /// <summary>IFEQ, IFNE, IFDEQ or IFDNE with its argument. The default is no condition.</summary>
 internal readonly ref struct ValueCondition(ReadOnlySpan<byte> given, bool wantsEqual, bool isDigest)

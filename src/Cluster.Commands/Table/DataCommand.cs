@@ -1,3 +1,5 @@
+using Cluster.Commands.Requests;
+
 namespace Cluster.Commands;
 
 /// <summary>Carries out a command and writes exactly one reply. It checks its arguments and key types before it changes anything.</summary>

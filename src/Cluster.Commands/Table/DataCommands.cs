@@ -1,3 +1,17 @@
+using Cluster.Commands.Bitmaps;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Geo;
+using Cluster.Commands.Hashes;
+using Cluster.Commands.HyperLogLogs;
+using Cluster.Commands.Import;
+using Cluster.Commands.Journals;
+using Cluster.Commands.Keys;
+using Cluster.Commands.Lists;
+using Cluster.Commands.Requests;
+using Cluster.Commands.Sets;
+using Cluster.Commands.SortedSets;
+using Cluster.Commands.Streams;
+
 namespace Cluster.Commands;
 
 /// <summary>The data commands of all groups. Each group lists its commands beside their handlers.</summary>

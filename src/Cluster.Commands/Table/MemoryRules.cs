@@ -1,4 +1,6 @@
-namespace Cluster.Commands;
+using Cluster.Commands.Requests;
+
+namespace Cluster.Commands.Table;
 
 /// <summary>What a command's lookup of a key counts as.</summary>
 [Flags]

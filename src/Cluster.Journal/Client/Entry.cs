@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>An entry of a series (docs/formats/journal.md). Its methods take the fields from the front of its value.</summary>
 internal struct Entry(long number, ReadOnlyMemory<byte> value)

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>A token that is cancelled with its parents, or when this is disposed.</summary>
 internal sealed class Lifetime(params CancellationToken[] parents) : IDisposable

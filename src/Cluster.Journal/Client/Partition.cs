@@ -1,4 +1,6 @@
-namespace Akka.Persistence.Replicated;
+using Akka.Persistence.Replicated.Queries;
+
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>A sixteenth of a journal. It lies in one hash slot, so it stays whole however the slots are spread over shards.</summary>
 internal sealed class Partition

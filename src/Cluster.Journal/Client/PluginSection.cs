@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>What the HOCON section of one plugin means. Its own connection settings count only if it is separate.</summary>
 internal static class PluginSection

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>A node's error reply.</summary>
 internal sealed class RefusedException(string error) : IOException(error)

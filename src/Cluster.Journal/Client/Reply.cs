@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>A reply in RESP2. The default is nil.</summary>
 internal readonly record struct Reply(long Number = 0, byte[]? Bytes = null, Reply[]? Items = null, string? Error = null)

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>The arguments of a command, or some of them, in RESP.</summary>
 internal sealed class Request(int capacity = 256)

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Authentication;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>
 /// The way to one shard: a connection that is replaced by one to the next node when it fails. Commands are repeated whatever their

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>The section akka.persistence.replicated of reference.conf.</summary>
 internal sealed class StoreSettings

@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.DependencyInjection;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>The stores of an ActorSystem, which end with it. Plugins with equal settings share one.</summary>
 internal sealed class Stores : IExtension

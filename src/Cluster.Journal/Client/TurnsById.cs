@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>Runs the operations of one persistence id in order. Repeated commands would otherwise overtake each other.</summary>
 internal sealed class TurnsById

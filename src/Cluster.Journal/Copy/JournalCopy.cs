@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence.Journal;
+using Akka.Persistence.Replicated.Snapshots;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Copy;
 
 /// <summary>
 /// Copies persistence ids from another plugin. Akka shows only what a recovery gets, not what is stored. So each event and snapshot is

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Copy;
 
 /// <summary>Reads the plugins that a copy comes from, as a recovery does. Only tags need their queries.</summary>
 internal sealed class OldPlugins(ExtendedActorSystem system, string journalId)

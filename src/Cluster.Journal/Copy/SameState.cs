@@ -2,7 +2,7 @@ using System.Collections;
 using System.Reflection;
 using Akka.Actor;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Copy;
 
 /// <summary>Compares two object graphs by their fields. Equals may go by identity or by a key, and bytes hide what was lost.</summary>
 internal static class SameState

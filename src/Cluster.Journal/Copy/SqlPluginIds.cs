@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Akka.Configuration;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Copy;
 
 /// <summary>
 /// No query of Akka.Persistence.Sql lists an id that has only deleted events or snapshots. So its tables are asked, through the

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Events;
 
 /// <summary>
 /// Sends the writes of one partition. Those that arrive while a command is in flight form the next one, which becomes one record.

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Events;
 
 /// <summary>Events of one persistence id that are stored together or not at all.</summary>
 internal sealed class EventWrite(string id) : TaskCompletionSource

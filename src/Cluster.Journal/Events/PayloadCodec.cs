@@ -1,7 +1,7 @@
 using Akka.Actor;
 using AkkaSerialization = Akka.Serialization.Serialization;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Events;
 
 /// <summary>The bytes of an event or snapshot, with the serializer that reads them. Actor references keep the system's address.</summary>
 internal sealed class PayloadCodec(ExtendedActorSystem system, string? defaultSerializer = null)

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence.Journal;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Events;
 
 /// <summary>An event as the journal keeps it (docs/formats/journal.md).</summary>
 internal readonly record struct StoredEvent(long Time, string[] Tags, long Timestamp, string Writer, string Manifest, Entry Payload)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Coordination;
 using Akka.Event;
+using Akka.Persistence.Replicated.Leases;
 
 namespace Akka.Persistence.Replicated;
 

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Leases;
 
 /// <summary>One unbroken time of holding a lease. Once it has run out, nothing extends it.</summary>
 internal sealed class Tenure(TimeSpan length, Action<Exception>? onLost, TimeProvider clock)

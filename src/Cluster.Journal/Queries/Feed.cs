@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Queries;
 
 /// <summary>
 /// Reads a series of all partitions in the order of offsets. C43: it closes every partition through a time before it reads up to that

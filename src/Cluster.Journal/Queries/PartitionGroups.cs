@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Queries;
 
 /// <summary>
 /// Asks all partitions about a series, with one command for each shard. When a move has parted those of a command, it gets CROSSSLOT. They

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Queries;
 
 /// <summary>
 /// Waits for new entries of a series in the partitions of one shard. A blocked connection is busy, so it has its own while the store has

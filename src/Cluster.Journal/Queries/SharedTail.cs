@@ -1,6 +1,6 @@
 using Waiter = System.Threading.Tasks.TaskCompletionSource<System.Exception?>;
 
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Queries;
 
 /// <summary>Follows all events of a partition on one connection, and wakes those who wait for their series. It ends when idle.</summary>
 internal sealed class SharedTail(Store store, Partition partition)

@@ -1,3 +1,4 @@
+using Akka.Persistence.Replicated.Snapshots;
 using Akka.Persistence.Snapshot;
 
 namespace Akka.Persistence.Replicated;

@@ -1,4 +1,4 @@
-namespace Akka.Persistence.Replicated;
+namespace Akka.Persistence.Replicated.Snapshots;
 
 /// <summary>The snapshots of one persistence id. They travel and are stored in parts, and appear with their last one (C44).</summary>
 /// <param name="claim">That of a migration.</param>

@@ -1,5 +1,3 @@
-using Cluster.Node.CommandLine;
-
 namespace Cluster.Node.Local;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cluster.Node.Configuration;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Node.Local;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Reflection;
-using Cluster.Node.CommandLine;
 
 namespace Cluster.Node.Local;
 

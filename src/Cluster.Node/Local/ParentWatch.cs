@@ -26,6 +26,6 @@ internal static class ParentWatch
             // A broken pipe also means that the parent has ended.
         }
 
-        Environment.Exit(CommandLine.ExitCode.Failed);
+        Environment.Exit(ExitCode.Failed);
     }
 }

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Buffers.Text;
+using Cluster.Storage.Archive;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>Decodes the text form of an age file (<c>age --armor</c>). The source stays open.</summary>
 internal sealed class AgeArmorReader(Stream source) : ForwardStream

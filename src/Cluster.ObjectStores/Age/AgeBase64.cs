@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>The Base64 of age headers: standard alphabet, no padding, canonical encodings only.</summary>
 internal static class AgeBase64

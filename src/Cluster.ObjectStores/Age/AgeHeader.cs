@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>The text before the encrypted content: the stanzas and their MAC under the file key.</summary>
 internal static class AgeHeader

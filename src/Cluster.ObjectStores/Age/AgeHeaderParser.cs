@@ -1,6 +1,7 @@
 using System.Text;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Parses a header byte by byte, without reading past its end. Accepts only canonical encodings and at most <see cref="BytesMax"/>.

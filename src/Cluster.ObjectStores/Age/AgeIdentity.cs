@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Cluster.ObjectStores.Age;
 
 namespace Cluster.Storage.Archive.Age;
 

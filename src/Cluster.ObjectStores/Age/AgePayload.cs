@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// The encrypted content, in chunks of 64 KiB. Each nonce holds the chunk number and a last-chunk flag, so reordering and truncation are

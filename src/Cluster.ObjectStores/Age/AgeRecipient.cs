@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.ObjectStores.Age;
 
 namespace Cluster.Storage.Archive.Age;
 

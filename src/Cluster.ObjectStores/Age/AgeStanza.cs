@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>A header entry: the file key, wrapped for one recipient.</summary>
 /// <param name="Arguments">The first is the type.</param>

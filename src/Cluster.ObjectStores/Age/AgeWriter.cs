@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Security.Cryptography;
+using Cluster.ObjectStores.Age;
 
 namespace Cluster.Storage.Archive.Age;
 

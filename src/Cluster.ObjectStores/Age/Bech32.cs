@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>Bech32 (BIP 173) without its length limit: a checksummed text encoding for keys.</summary>
 internal static class Bech32

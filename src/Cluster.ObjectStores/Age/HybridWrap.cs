@@ -1,12 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Storage.Archive.Age;
 using Org.BouncyCastle.Crypto;
 using Org.BouncyCastle.Crypto.Digests;
 using Org.BouncyCastle.Crypto.Kems;
 using Org.BouncyCastle.Crypto.Parameters;
-using static Cluster.Storage.Archive.Age.X25519Wrap;
+using static Cluster.ObjectStores.Age.X25519Wrap;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Wraps a file key for a post-quantum recipient: HPKE in base mode (RFC 9180) with the KEM MLKEM768-X25519, HKDF-SHA-256 and

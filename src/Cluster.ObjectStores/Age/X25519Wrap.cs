@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Storage.Archive.Age;
 using Org.BouncyCastle.Math.EC.Rfc7748;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Wraps a file key for an X25519 recipient: an ephemeral key pair per file and recipient, Diffie-Hellman, HKDF-SHA-256 and

@@ -4,7 +4,7 @@ using Azure.Identity;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Chooses a container's endpoint and credentials. The kind of a secret is recognized by its form.</summary>
 internal static class AzureConnection

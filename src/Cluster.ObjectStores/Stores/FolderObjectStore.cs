@@ -1,7 +1,10 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using Cluster.ObjectStores;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Storage.Archive.Stores;
 
@@ -24,7 +27,7 @@ public sealed class FolderObjectStore : IObjectStore
     private static readonly TimeSpan TemporaryAgeMax = TimeSpan.FromDays(1);
     private static readonly TimeSpan LockPatience = TimeSpan.FromSeconds(30);
 
-    private readonly ISystemFiles _files = Platform.Files;
+    private readonly ISystemFiles _files = CurrentPlatform.Files;
     private readonly string _root;
     private readonly UploadMeter _meter = new(TimeProvider.System);
     private readonly bool _onlyReads;
@@ -46,7 +49,7 @@ public sealed class FolderObjectStore : IObjectStore
     public static FolderObjectStore Open(string root)
     {
         root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
-        var files = Platform.Files;
+        var files = CurrentPlatform.Files;
         return Guard("open", root, () =>
         {
             if (!files.FolderExists(Path.GetDirectoryName(root) ?? root))
@@ -86,7 +89,7 @@ public sealed class FolderObjectStore : IObjectStore
     public static FolderObjectStore OpenForReading(string root)
     {
         root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
-        return Guard("open", root, () => Platform.Files.FolderExists(root)
+        return Guard("open", root, () => CurrentPlatform.Files.FolderExists(root)
             ? new FolderObjectStore(root, StoreProtections.All, onlyReads: true)
             : throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root, "there is no such folder; is it mounted?"));
     }
@@ -169,7 +172,7 @@ public sealed class FolderObjectStore : IObjectStore
     {
         try
         {
-            return Platform.Files.TryLink(probe, probe + ".link");
+            return CurrentPlatform.Files.TryLink(probe, probe + ".link");
         }
         catch (StorageFailedException)
         {

@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using Cluster.Storage.Threading;
 using Google;
 using Google.Apis.Http;
 using Google.Apis.Storage.v1;
 using Google.Apis.Upload;
 using GoogleObject = Google.Apis.Storage.v1.Data.Object;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// Stores objects through Google's client for Cloud Storage, with generations as tags. The server publishes an object when its last byte

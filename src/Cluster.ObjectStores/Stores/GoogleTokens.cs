@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// Access tokens from a credentials file, or else from Google's application default credentials. Google's own search for those keeps a

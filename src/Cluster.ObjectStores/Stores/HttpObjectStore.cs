@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
+using Cluster.Storage;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>The contract of <see cref="IObjectStore"/> over the requests of a service. Subclasses let all exceptions propagate.</summary>
 internal abstract class HttpObjectStore : IProbedStore

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Cluster.Storage.Archive;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>A response body whose reads, synchronous or not, throw <see cref="TimeoutException"/> when no data arrives.</summary>
 /// <param name="inner">Disposed with this stream.</param>

@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive;
+
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>A request body that reports progress as the connection consumes it. Leaves the source open.</summary>
 internal sealed class ProgressStream(Stream source, Action<int> taken) : ForwardStream

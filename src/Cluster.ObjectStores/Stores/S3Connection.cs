@@ -3,7 +3,7 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Sends requests to one server. Retries those that are throttled or signed for the wrong region.</summary>
 internal sealed class S3Connection : HttpClientFactory, IDisposable

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>The server quirks that <see cref="StoreProbe"/> detected.</summary>
 /// <param name="ComparesTags">It ignores Content-MD5, but its entity tag is the MD5 of what arrived.</param>

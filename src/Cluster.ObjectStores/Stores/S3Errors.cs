@@ -1,7 +1,9 @@
 using Amazon.Runtime;
 using Amazon.S3;
+using Cluster.Storage;
+using RetryPolicy = Cluster.Storage.Archive.Stores.RetryPolicy;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Classifies S3 errors.</summary>
 internal static class S3Errors

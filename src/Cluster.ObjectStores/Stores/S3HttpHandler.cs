@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 internal sealed class S3HttpHandler(HttpMessageHandler transport, RetryPolicy policy, UploadMeter meter)
     : StoreHttpHandler(transport, policy, meter, static query => !query.Contains("list-type=", StringComparison.Ordinal))

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
+using Cluster.ObjectStores.Stores;
 
 namespace Cluster.Storage.Archive.Stores;
 

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>The region of the environment or the profile. Unlike the SDK's search, it never waits for a metadata service.</summary>
 internal static class S3Region

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>The host and parameters of an s3:// URL, for archives and SQLite replicas. Errors never quote the whole URL.</summary>
 internal sealed partial record S3Url

@@ -1,3 +1,6 @@
+using Cluster.ObjectStores.Stores;
+using Cluster.Storage.Platform;
+
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>
@@ -38,14 +41,14 @@ public sealed record StoreAddress
             return InBucket(text, url.Host, url.Path, url.Query);
 
         // A # is part of the name, as in "C# projects". On Linux, existing archives are in the folder that ends before it.
-        var escaped = url.Scheme == "file" && !Platform.HasLinuxForm ? text.Replace("#", "%23", StringComparison.Ordinal) : text;
+        var escaped = url.Scheme == "file" && !CurrentPlatform.HasLinuxForm ? text.Replace("#", "%23", StringComparison.Ordinal) : text;
         if (!Uri.TryCreate(escaped, UriKind.Absolute, out var uri))
             throw StoreUrl.Invalid("not a valid address");
         return url.Scheme == "s3" ? ParseBucket(text, uri) : new StoreAddress(text) { Folder = Path.GetFullPath(uri.LocalPath) };
     }
 
     /// <summary>Why it may not mean what its author meant, or null.</summary>
-    public string? Doubt => Platform.HasLinuxForm && Text.StartsWith("file://", StringComparison.OrdinalIgnoreCase) && Text.Contains('#')
+    public string? Doubt => CurrentPlatform.HasLinuxForm && Text.StartsWith("file://", StringComparison.OrdinalIgnoreCase) && Text.Contains('#')
         ? $"ends at its #, so the folder is {Folder}. If the # belongs to the name, write %23 or give a plain path"
         : null;
 

@@ -1,6 +1,6 @@
 using static System.Net.HttpStatusCode;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Aborts a stalled request with a <see cref="TimeoutException"/>. A slow request that makes progress is never aborted.</summary>
 /// <param name="isDownload">Whether a GET with this query asks for an object's content.</param>

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using Cluster.ObjectStores.Stores;
 
 namespace Cluster.Storage.Archive.Stores;
 

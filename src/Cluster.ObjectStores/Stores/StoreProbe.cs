@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>A store on a server whose protections are found by trying them.</summary>
 internal interface IProbedStore : IObjectStore

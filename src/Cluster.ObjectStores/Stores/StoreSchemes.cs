@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.ObjectStores.Stores;
 
 namespace Cluster.Storage.Archive.Stores;
 

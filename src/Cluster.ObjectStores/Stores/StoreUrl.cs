@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>The parts of a store's URL. <see cref="Uri"/> cannot hold an ARN. Errors quote nothing that may be secret.</summary>
 internal sealed partial record StoreUrl(string Scheme, string Host, string Path, string Query)

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Measures the combined throughput of recent uploads to a store, excluding idle time. Any thread.</summary>
 internal sealed class UploadMeter(TimeProvider time)

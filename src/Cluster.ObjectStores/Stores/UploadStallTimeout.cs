@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// An adaptive stall timeout for uploads. Bytes waiting in a proxy's buffer look like a hung server, so the allowance for buffering starts

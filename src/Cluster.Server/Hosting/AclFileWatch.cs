@@ -1,8 +1,8 @@
 using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Loads the ACL file at the start and whenever it changes.</summary>
 internal static class AclFileWatch

@@ -8,9 +8,12 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
+using Cluster.Node.Hosting;
+using Cluster.Server.Hosting.Network;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Runs the node's ActorSystem. If it ends unexpectedly (the node was downed or quarantined, or must join another Akka cluster), a new one

@@ -2,13 +2,12 @@ using System.Globalization;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Creates a node's archiver from its settings.</summary>
 internal static class ArchiveHosting

@@ -1,10 +1,12 @@
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Time;
 using Cluster.Storage;
+using Cluster.Storage.Platform;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Runs the node's clocks: ticks them, logs what changes, and keeps their state in the data folder.</summary>
 internal sealed class ClockService : IAsyncDisposable
@@ -26,7 +28,7 @@ internal sealed class ClockService : IAsyncDisposable
     public ClockService(NodeClocks clocks, NodeStorage storage, ILogger log)
     {
         (_clocks, _storage, _log) = (clocks, storage, log);
-        _boot = BootClock.Instance is null ? Guid.Empty : Platform.BootClockId(storage.Environment.BootId);
+        _boot = BootClock.Instance is null ? Guid.Empty : CurrentPlatform.BootClockId(storage.Environment.BootId);
         try
         {
             if (ClockState.Load(storage.Environment.Files, storage.Folder) is { } saved) clocks.Restore(saved, _boot);

@@ -1,4 +1,4 @@
-namespace Cluster.Node.CommandLine;
+namespace Cluster.Server.Hosting;
 
 /// <summary>The program's exit codes. Scripts depend on them.</summary>
 internal static class ExitCode

@@ -5,16 +5,15 @@ using Cluster.Actors.Archive;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Threading;
 using VoterConfiguration = Cluster.Actors.Shards.Core.Configuration;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// The shard state that outlives an ActorSystem: open replicas, queues, published states, the timer and the cold-read threads. Created

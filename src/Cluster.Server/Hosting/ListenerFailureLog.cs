@@ -1,8 +1,8 @@
 using Cluster.Actors.Remoting;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Host.Status;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Warns of span and meter listeners that throw.</summary>
 internal sealed class ListenerFailureLog : IDisposable

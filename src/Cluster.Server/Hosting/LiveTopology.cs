@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Cluster.Actors;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding.Planning;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// The topology shown to HTTP and RESP clients: the latest node snapshot plus the current shard directory. It is built on demand and cached

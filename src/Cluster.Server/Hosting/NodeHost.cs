@@ -2,24 +2,31 @@ using Akka.Actor;
 using Cluster.Actors;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Node.BucketCluster;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
-using Cluster.Node.Resp;
-using Cluster.Node.SqliteCluster;
-using Cluster.Storage;
+using Cluster.Server.Buckets;
+using Cluster.Server.Hosting.Network;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Archive;
+using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.Overview;
+using Cluster.Server.Http.Status;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
+using Cluster.Server.Sqlite;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// A node's lifecycle: data folder → listeners (clients wait) → ActorSystem → topology and shards → ready. Shutdown reverses it. Storage

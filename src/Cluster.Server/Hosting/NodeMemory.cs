@@ -2,7 +2,7 @@ using Cluster.Node.Configuration;
 using Cluster.Storage.Keys;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Sets the memory budget when a node starts, and says when it runs short.</summary>
 internal sealed class NodeMemory(MemoryBudget budget, ILogger log)

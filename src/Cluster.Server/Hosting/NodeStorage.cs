@@ -1,15 +1,20 @@
 using Cluster.Actors.Membership;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
+using Cluster.Server.Hosting.Logging;
+using Cluster.Server.Hosting.Network;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Platform;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// The data folder's lock, the node state file and the writer threads. They outlive every ActorSystem: a downed node closes no files.
@@ -73,7 +78,7 @@ internal sealed class NodeStorage : IDisposable
             {
                 Space = SpaceGuard.Open(settings.DataDir, limits, environment),
                 Files = new BoundedFileLayer(
-                    environment.Files, ConnectionCapacity.FilesOf(settings.Shards, Platform.DescriptorsMax)),
+                    environment.Files, ConnectionCapacity.FilesOf(settings.Shards, CurrentPlatform.DescriptorsMax)),
                 Scrub = settings.ScrubBytesPerSecond > 0
                     ? new Scrub(environment.Time, settings.ScrubBytesPerSecond, settings.ScrubInterval)
                     : null,
@@ -99,7 +104,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>With a new id the node would not be a member of its own shards and would have forgotten its votes.</summary>
     private static void CheckIdentity(string folder)
     {
-        if (Platform.Files.FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
+        if (CurrentPlatform.Files.FileExists(Path.Combine(folder, NodeStateFile.FileName)) || ShardFolders.In(folder).Count == 0) return;
         throw new NodeRefusedException(
             $"{folder} holds shards, but its {NodeStateFile.FileName} is missing: "
             + "restore it, or move the folder away and start with an empty one, as a new node");
@@ -110,7 +115,7 @@ internal sealed class NodeStorage : IDisposable
     {
         try
         {
-            RestoreMark.CheckWhole(Platform.Files, folder);
+            RestoreMark.CheckWhole(CurrentPlatform.Files, folder);
         }
         catch (StorageException e)
         {

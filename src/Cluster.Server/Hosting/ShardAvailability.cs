@@ -1,8 +1,7 @@
 using Cluster.Actors;
-using Cluster.Actors.Shards;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Health;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Whether this node can pass commands to each shard. It reads published state, so it wakes none. Thread-safe.</summary>
 internal sealed class ShardAvailability(NodeContext node, ShardDirectory directory)

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Cluster.Actors.Shards;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Names of the shards' folders in a data folder.</summary>
 internal static class ShardFolders

@@ -1,12 +1,11 @@
 using Cluster.Actors;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
-using Cluster.Node.Http;
-using Cluster.Node.Resp;
+using Cluster.Server.Http;
+using Cluster.Server.Redis.Config;
+using Cluster.Server.Redis.Shared;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Follows the users and settings in the topology, and sends this node's changes to the meta leader (M13, M14).

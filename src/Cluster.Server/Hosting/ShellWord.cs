@@ -1,4 +1,4 @@
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>A path or name in a command that people are to copy.</summary>
 internal static class ShellWord

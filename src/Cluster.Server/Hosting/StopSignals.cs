@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Threading.Channels;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>What SIGHUP does. A closing terminal sends it, and so do log rotation and service managers, which mean "reload".</summary>
 internal enum HangUp

@@ -1,7 +1,7 @@
 using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.Status;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
@@ -9,7 +9,7 @@ using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Log;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Periodically restores the latest archived state and deletes it again, to prove that the archive is usable. The meta shard's leader runs

@@ -1,4 +1,4 @@
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Says when to return free memory to the system. Loading or deleting many keys leaves much of it in the allocators. A trim pauses the

@@ -1,4 +1,4 @@
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting;
 
 /// <summary>Reports changes to a group of files. It polls every second, because not every file system sends notifications.</summary>
 internal sealed class WatchedFile : IDisposable

@@ -1,14 +1,21 @@
-using Cluster.Buckets;
-using Cluster.Node.BucketCluster;
+using Cluster.Buckets.Commands;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Node.Resp;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.Http;
+using Cluster.Server.Buckets;
+using Cluster.Server.Hosting;
+using Cluster.Server.Http.Archive;
+using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.OpenApi;
+using Cluster.Server.Http.Slots;
+using Cluster.Server.Http.Status;
+using Cluster.Server.Sqlite;
+using Cluster.Server.Sqlite.Sql;
 using Microsoft.AspNetCore.Http;
-using static Cluster.Node.Http.HttpRoute;
+using static Cluster.Server.Http.Serving.HttpRoute;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http;
 
 /// <summary>A node's route table. It serves the HTTP port and the requests that arrive over links.</summary>
 /// <param name="buckets">Building the table does not load their libraries.</param>

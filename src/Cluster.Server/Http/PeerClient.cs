@@ -5,11 +5,9 @@ using System.Text.Json;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http;
 
 /// <summary>
 /// Requests to other nodes. They travel inside the links, which authenticate and encrypt them. Only a peer of an older release is called

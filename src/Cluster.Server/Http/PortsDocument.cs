@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http;
 
 /// <summary>Both ports of a node answer GET /api/ports with this, so the command line needs the address of only one.</summary>
 /// <param name="Cluster">Behind a port mapping, the other number may lead to another cluster.</param>

@@ -1,4 +1,4 @@
-namespace Cluster.Node.PageLogs;
+namespace Cluster.Server.PageLogs;
 
 /// <summary>Waits of the synchronous code of SQLite and buckets. Only for threads that may block.</summary>
 internal static class Blocking

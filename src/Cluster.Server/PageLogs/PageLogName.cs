@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Node.PageLogs;
+namespace Cluster.Server.PageLogs;
 
 /// <summary>The name of a SQLite database or a bucket. It is also a folder name and a part of URLs.</summary>
 internal static class PageLogName

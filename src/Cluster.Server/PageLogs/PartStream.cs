@@ -1,7 +1,7 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Storage.Archive;
 
-namespace Cluster.Node.PageLogs;
+namespace Cluster.Server.PageLogs;
 
 /// <summary>The bytes of a page log's entry. A read blocks while it fetches the next part.</summary>
 /// <param name="unread">The first part.</param>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.PageLogs;
+namespace Cluster.Server.PageLogs;
 
 /// <summary>Repeats a blocking step on its own thread. A failure is logged once and is an alarm until a step succeeds.</summary>
 internal sealed class RepeatedStep(string activity, ILogger log)

@@ -1,10 +1,11 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
-using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Files;
+using Cluster.Sqlite.Replication;
+using Cluster.Sqlite.Stores;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>A `dir` entry. The path and the replica of <paramref name="Root"/> are the parents of those of its databases.</summary>
 internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, bool Recursive, bool Watch)

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Cluster.Sqlite;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>Reads the keys of a replica. At the top level the same keys are defaults. A replica's key wins over its URL.</summary>
 internal static class ReplicaConfigReader

@@ -1,10 +1,10 @@
 using System.Net;
 using Cluster.Node.Configuration;
-using Cluster.Sqlite;
-using Cluster.Storage.Files;
+using Cluster.Sqlite.Replication;
+using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>The content of a litestream.yml. Paths are absolute.</summary>
 internal sealed record SqliteConfig

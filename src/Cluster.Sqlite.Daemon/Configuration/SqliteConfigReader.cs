@@ -2,14 +2,14 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Sqlite;
-using Cluster.Storage.Files;
+using Cluster.Server.Hosting.Logging;
+using Cluster.Sqlite.Replication;
+using Cluster.Storage.Platform;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 using static Cluster.Sqlite.SqliteReplicatorOptions;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>Reads a litestream.yml. Errors and warnings name the file, the line and the key.</summary>
 internal static partial class SqliteConfigReader

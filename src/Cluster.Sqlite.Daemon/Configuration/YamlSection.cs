@@ -1,10 +1,11 @@
 using System.Globalization;
 using Cluster.Node.Configuration;
-using Cluster.Sqlite;
+using Cluster.Server.Settings;
+using Cluster.Sqlite.Replication;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>A YAML mapping with typed access. It remembers the keys that were asked for, so that it can name the others.</summary>
 internal sealed class YamlSection

@@ -2,11 +2,11 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Storage.Files;
+using Cluster.Server.Hosting;
+using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>The command of -exec. It runs without a shell, so that signals reach the application itself.</summary>
 internal sealed record ChildCommand(IReadOnlyList<string> Words)

@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Sqlite;
+using Cluster.Server;
+using Cluster.Server.Http.Serving;
+using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 using Reply = (int Status, object Body);
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>The routes of the control socket, with the status codes and the bodies of Hanzo Replicate 0.7.</summary>
 internal sealed class ControlApi(DatabaseRegistry databases, SqliteConfig config)

@@ -1,4 +1,4 @@
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>The body of every POST to the control socket.</summary>
 /// <param name="Timeout">In seconds.</param>

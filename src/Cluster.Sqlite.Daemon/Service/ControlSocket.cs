@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using Cluster.Node.Configuration;
-using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>Both ends of the Unix socket of the control API.</summary>
 internal static class ControlSocket

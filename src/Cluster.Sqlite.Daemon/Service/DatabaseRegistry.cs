@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Cluster.Node.Configuration;
-using Cluster.Sqlite;
+using Cluster.Sqlite.Replication;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>The databases of the service, and its health.</summary>
 internal sealed class DatabaseRegistry(ILogger log)

@@ -1,7 +1,8 @@
 using System.Diagnostics;
+using Cluster.Sqlite.Daemon.Configuration;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>
 /// Adds the databases that appear in a folder and removes those that disappear.

@@ -1,8 +1,8 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Serving;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>JSON with the names and escapes of Go's encoder.</summary>
 internal static class GoJson

@@ -1,10 +1,10 @@
 using System.Net;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Sqlite;
+using Cluster.Server.Http.Serving;
+using Cluster.Sqlite.Daemon.Configuration;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>Runs a configuration: its databases, folder watches, heartbeat, control socket and metrics.</summary>
 internal sealed class ReplicationService(ILogger log)

@@ -1,7 +1,8 @@
-using Cluster.Node.Http;
-using Cluster.Sqlite;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.Serving;
+using Cluster.Sqlite.Replication;
 
-namespace Cluster.Node.CommandLine.Sqlite;
+namespace Cluster.Sqlite.Daemon.Service;
 
 /// <summary>/metrics with the names of Hanzo Replicate, and a node's health routes.</summary>
 internal static class SqliteMetrics

@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>The open files of a backup, and their cache. The states of a backup that follows share them. Thread-safe.</summary>
 internal sealed class BackupFiles(IReplicaStore store, SqliteBackupOptions options)

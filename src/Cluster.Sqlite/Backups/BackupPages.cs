@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>
 /// The pages of one state of a replica. Blocks; thread-safe.

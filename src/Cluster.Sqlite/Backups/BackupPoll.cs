@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>Finds a replica's latest state for a backup that follows it, mostly by one listing of level 0. One caller at a time.</summary>
 internal sealed class BackupPoll(IReplicaStore store)

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using Cluster.Sqlite.Capture;
 using SQLitePCL;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>
 /// SQLite's default VFS with another xOpen. A backup's name opens as an immutable file, for which SQLite uses no locks, journal or WAL.

@@ -1,8 +1,8 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive;
-using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>The bytes of one file of a replica. A scan in either direction is fetched in growing ranges. Blocks; thread-safe.</summary>
 internal sealed class FileRanges : IDisposable

@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>Where an index puts a page: at <see cref="Entry"/>, or nowhere, since that entry is followed by a higher page.</summary>
 /// <param name="Entry">The last one up to the page. Before the first it has the number 0 and no bytes.</param>

@@ -1,4 +1,5 @@
-using Cluster.Storage;
+using Cluster.Sqlite.Backups;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 

@@ -1,7 +1,6 @@
-using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>The open files of one restore plan. A page comes from the newest file that has it. Blocks; thread-safe.</summary>
 internal sealed class PageChain : IDisposable

@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Backups;
 
 /// <summary>Immutable values within a limit of bytes. The least recently used go first. Thread-safe.</summary>
 internal sealed class ReadCache(long bytesMax)

@@ -1,4 +1,5 @@
-using Cluster.Storage;
+using Cluster.Sqlite.Backups;
+using Cluster.Sqlite.Replication;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;

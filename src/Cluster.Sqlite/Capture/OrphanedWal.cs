@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;

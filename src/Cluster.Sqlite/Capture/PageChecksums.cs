@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
 
 namespace Cluster.Sqlite.Capture;
 
@@ -45,7 +44,7 @@ internal sealed class PageChecksums : IDisposable
     }
 
     public static PageChecksums Open(string path) =>
-        new(new FileStream(Platform.Files.OpenHandle(path, FileMode.OpenOrCreate), FileAccess.ReadWrite, bufferSize: 0));
+        new(new FileStream(CurrentPlatform.Files.OpenHandle(path, FileMode.OpenOrCreate), FileAccess.ReadWrite, bufferSize: 0));
 
     public static PageChecksums CreateTemporary(string? folder) => new(ScratchFile.Create(folder));
 

@@ -1,6 +1,6 @@
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Compaction;
 
 /// <summary>The open inputs of a merge. Too many files are merged in groups first, which bounds memory and connections.</summary>
 internal sealed class MergeInputs(Func<LtxFileInfo, Task<Stream>> open, string? temporaryFolder, CancellationToken cancellation)

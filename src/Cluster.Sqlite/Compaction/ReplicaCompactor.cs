@@ -1,8 +1,7 @@
-using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Compaction;
 
 /// <summary>
 /// Compaction and retention of one replica. Calls run one at a time, and may run beside uploads and restores.

@@ -1,4 +1,3 @@
-using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Checksums;
 
 namespace Cluster.Storage.Sqlite;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Sqlite;
 

@@ -1,18 +1,10 @@
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Sqlite;
 using K4os.Compression.LZ4;
 using K4os.Hash.xxHash;
 using static System.Buffers.Binary.BinaryPrimitives;
 
-namespace Cluster.Storage.Sqlite;
-
-public enum LtxPageEncoding
-{
-    /// <summary>One LZ4 frame per page. Every reader of LTX version 3 accepts it.</summary>
-    Frame = 0,
-
-    /// <summary>One LZ4 block per page. It saves 15 bytes a page and needs Litestream 0.5.16 or later.</summary>
-    Block = 1,
-}
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>One page as an LTX file stores it: page number, flags and compressed content.</summary>
 internal static class LtxPageFrame

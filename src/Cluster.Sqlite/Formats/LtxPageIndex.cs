@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Sqlite.Formats;
 
 namespace Cluster.Storage.Sqlite;
 

@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Sqlite;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>Checks the sequence of pages in a file. The encoder and the decoder share it, so all that is written can be read.</summary>
 internal sealed class LtxPageRules(LtxHeader header)

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>A buffer over a stream whose next bytes can be parsed in place.</summary>
 internal sealed class ReadWindow(Stream source, int peekBytesMax) : IDisposable

@@ -1,6 +1,4 @@
-using Cluster.Storage.Files;
-
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>What is replicated where. The path is absolute.</summary>
 internal sealed record DatabaseConfig(string Path, ReplicaOptions Replica, SqliteReplicatorOptions Options)

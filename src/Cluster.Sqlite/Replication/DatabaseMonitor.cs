@@ -3,7 +3,7 @@ using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Moves a database's commits into its staging folder and decides when to checkpoint. Calls block; they are thread-safe.</summary>
 internal sealed class DatabaseMonitor(

@@ -1,7 +1,7 @@
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>All pages of a live database at a transaction. The WAL cannot restart until they are written or this is disposed.</summary>
 internal sealed class DatabaseSnapshot(DatabaseChange pages, IDisposable reader) : IDisposable

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Durations as Litestream writes them: "500ms", "1h30m", "1.5s", "0". Days ("7d") are accepted too.</summary>
 internal static class GoDuration

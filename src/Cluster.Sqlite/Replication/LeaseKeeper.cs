@@ -1,7 +1,7 @@
 using Cluster.Storage;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Holds a replica's lease. Work under the lease is cancelled before the lease can expire for another process.</summary>
 internal sealed class LeaseKeeper(string path, IReplicaStore store, SqliteReplicatorOptions options)

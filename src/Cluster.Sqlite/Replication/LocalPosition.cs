@@ -3,7 +3,7 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 using static System.Buffers.Binary.BinaryPrimitives;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>The content of the position file (docs/formats/sqlite-position.md).</summary>
 /// <param name="TxId">The newest captured transaction.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>
 /// A replica as its writer knows it: each level is listed once, and then follows the writer's own changes.

@@ -1,8 +1,9 @@
+using Cluster.Sqlite.Compaction;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Runs snapshots, compaction, retention and validation of one replica, each at the multiples of its interval.</summary>
 internal sealed class ReplicaMaintenance

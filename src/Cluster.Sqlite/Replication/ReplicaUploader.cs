@@ -1,7 +1,7 @@
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>
 /// Uploads the staged files in order.

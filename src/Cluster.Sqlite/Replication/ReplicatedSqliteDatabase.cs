@@ -1,3 +1,5 @@
+using Cluster.Sqlite.Replication;
+
 namespace Cluster.Sqlite;
 
 /// <summary>A database of a <see cref="SqliteReplicatorGroup"/>, whose replication can be stopped and started again.</summary>

@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>The figures behind one database's metrics. Each has one writer at a time.</summary>
 internal sealed class ReplicationCounters

@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>The variables of <see cref="SqliteReplicator.StartFromEnvironmentAsync"/>. The defaults are Hanzo Replicate's.</summary>
 internal static class ReplicationEnvironment

@@ -1,10 +1,11 @@
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Compaction;
 using Cluster.Storage;
 using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>
 /// Restores a replicator's missing database, and lets replication continue from it with a delta.

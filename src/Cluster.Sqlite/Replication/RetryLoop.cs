@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Repeats a background job. After a failure it backs off, and it logs a repeated error only now and then.</summary>
 internal sealed class RetryLoop(string path, string job, SqliteReplicatorOptions options)

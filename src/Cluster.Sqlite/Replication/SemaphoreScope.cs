@@ -1,4 +1,4 @@
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>Holds a semaphore, if there is one, for a using block.</summary>
 internal readonly struct SemaphoreScope(SemaphoreSlim? semaphore) : IDisposable

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Replication;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Microsoft.Extensions.Logging;

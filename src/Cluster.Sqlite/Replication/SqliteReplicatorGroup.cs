@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cluster.Storage.Files;
+using Cluster.Sqlite.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Sqlite;

@@ -1,9 +1,8 @@
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>
 /// A database's meta folder: its position, its page checksums, and the level-0 files that wait for upload. One process holds it.
@@ -16,7 +15,7 @@ namespace Cluster.Sqlite;
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
-    private readonly ISystemFiles _files = Platform.Files;
+    private readonly ISystemFiles _files = CurrentPlatform.Files;
     private readonly Lock _saving = new();
     private readonly string _folder;
     private readonly string _pending;
@@ -34,7 +33,7 @@ internal sealed class StagingFolder : IDisposable
         // The parent is usually the application's folder, so it gets the default mode.
         Directory.GetParent(folder)?.Create();
         _files.CreateFolder(_pending);
-        _file = Platform.Files.OpenHandle(PositionPath(folder), FileMode.OpenOrCreate);
+        _file = CurrentPlatform.Files.OpenHandle(PositionPath(folder), FileMode.OpenOrCreate);
         try
         {
             if (!TryHold() && !mayWait) throw InUse();
@@ -62,8 +61,8 @@ internal sealed class StagingFolder : IDisposable
     /// <summary>Reads the position of a folder that another process may hold.</summary>
     public static LocalPosition? Peek(string folder)
     {
-        if (!Platform.Files.FileExists(PositionPath(folder))) return null;
-        using var file = Platform.Files.OpenHandle(PositionPath(folder), FileMode.Open, FileAccess.Read);
+        if (!CurrentPlatform.Files.FileExists(PositionPath(folder))) return null;
+        using var file = CurrentPlatform.Files.OpenHandle(PositionPath(folder), FileMode.Open, FileAccess.Read);
         return Read(file);
     }
 
@@ -104,7 +103,7 @@ internal sealed class StagingFolder : IDisposable
         _files.CreateFolder(_pending);
         try
         {
-            using (var handle = Platform.Files.OpenHandle(PathOf(txId), FileMode.Create))
+            using (var handle = CurrentPlatform.Files.OpenHandle(PathOf(txId), FileMode.Create))
             using (var file = new FileStream(handle, FileAccess.Write, bufferSize: 0))
                 change.WriteLtx(file, txId.Value, txId.Value, time, _pending, (_, _) => cancellation.ThrowIfCancellationRequested());
 
@@ -151,7 +150,7 @@ internal sealed class StagingFolder : IDisposable
     public void Rebase(TxId txId, long millis, CapturePosition? wal = null)
     {
         lock (_saving) Save(new LocalPosition(txId, txId, millis, wal, wal is null ? 0 : Checksums.Digest));
-        Platform.Sync(_file, PositionPath(_folder)); // I3
+        CurrentPlatform.Sync(_file, PositionPath(_folder)); // I3
         DeleteStaleFiles();
     }
 
@@ -167,7 +166,7 @@ internal sealed class StagingFolder : IDisposable
         _checksums?.Dispose();
 
         // A child process shares the descriptor between fork and exec. Closing alone would leave the lock with it.
-        if (!_file.IsClosed) Platform.Files.Unlock(_file);
+        if (!_file.IsClosed) CurrentPlatform.Files.Unlock(_file);
         _file.Dispose();
     }
 

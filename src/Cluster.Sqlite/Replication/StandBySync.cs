@@ -1,6 +1,6 @@
 using Cluster.Sqlite.Capture;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Replication;
 
 /// <summary>
 /// Confirms a sync for a replicator that stands by, by watching the position of the one that has the database.

@@ -4,7 +4,7 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>
 /// The database file of a copy, for changes that bypass SQLite. They need a moment without readers, and leave the file in WAL mode.
@@ -33,8 +33,8 @@ internal sealed class CopyFile : IDisposable
 
     public CopyFile(string path)
     {
-        _handle = Platform.Files.OpenHandle(path, FileMode.OpenOrCreate);
-        _file = Platform.Files.Wrap(_handle, path);
+        _handle = CurrentPlatform.Files.OpenHandle(path, FileMode.OpenOrCreate);
+        _file = CurrentPlatform.Files.Wrap(_handle, path);
         _pending = new RangeLock(_handle, path, PendingAt, 1);
         _reserved = new RangeLock(_handle, path, ReservedAt, 1);
         _shared = new RangeLock(_handle, path, SharedAt, SharedBytes);
@@ -154,7 +154,7 @@ internal sealed class CopyFile : IDisposable
     {
         foreach (var path in (string[])[WalPath, _file.Path + "-shm"])
         {
-            using var created = Platform.Files.OpenHandle(path, FileMode.OpenOrCreate);
+            using var created = CurrentPlatform.Files.OpenHandle(path, FileMode.OpenOrCreate);
             if (!OperatingSystem.IsWindows())
                 File.SetUnixFileMode(created, File.GetUnixFileMode(_handle));
         }

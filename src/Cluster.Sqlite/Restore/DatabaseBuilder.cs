@@ -1,6 +1,6 @@
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Builds a database file by applying LTX files in order, one at a time.</summary>
 internal sealed class DatabaseBuilder(PendingFile output, Action<long, long>? progress)

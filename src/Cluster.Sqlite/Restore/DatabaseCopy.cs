@@ -1,7 +1,7 @@
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>
 /// A database that SQLite connections read while LTX files are applied to it.

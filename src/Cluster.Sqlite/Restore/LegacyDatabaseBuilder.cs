@@ -1,8 +1,7 @@
 using Cluster.Storage.Archive.Lz4;
-using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Builds a database file from a snapshot of Litestream 0.3 and the WAL files after it.</summary>
 internal sealed class LegacyDatabaseBuilder(PendingFile output, Action<long, long>? progress)

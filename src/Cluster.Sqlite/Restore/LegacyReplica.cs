@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>A snapshot or WAL segment of Litestream 0.3. <see cref="Index"/> numbers the WAL files of a generation.</summary>
 internal sealed record LegacyFile(string Name, string Generation, long Index, long? WalOffset, long Bytes, DateTimeOffset CreatedAt)

@@ -1,6 +1,6 @@
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Walks through a replica's history, always with the file that reaches furthest.</summary>
 internal sealed class LtxChain(IEnumerable<LtxFileInfo> files)

@@ -1,6 +1,4 @@
-using Cluster.Storage;
-
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Downloads the next files into spools while the current one is applied. Very large files are streamed in their turn.</summary>
 internal sealed class ReadAhead : IDisposable

@@ -1,8 +1,9 @@
 using System.Text;
-using Cluster.Storage;
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Replication;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>
 /// Keeps a read-only copy of a replicated database current. One caller at a time.

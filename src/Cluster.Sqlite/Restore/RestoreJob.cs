@@ -1,9 +1,8 @@
 using Cluster.Sqlite.Capture;
-using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>
 /// One restore. The output gets its name only when it is complete, checked and synced.
@@ -65,7 +64,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
     private void Execute(SqliteRestorePlan plan)
     {
         var folder = Path.GetDirectoryName(path)!;
-        DurableFolder.Ensure(Platform.Files, folder);
+        DurableFolder.Ensure(CurrentPlatform.Files, folder);
         PendingFile.DeleteAbandoned(folder, Path.GetFileName(path));
         using var output = new PendingFile(path, cancellation);
         if (store is ObjectReplicaStore objects && plan.LegacyFiles.Count > 0)
@@ -133,7 +132,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
 
         File.Delete(path + "-shm");
         File.Delete(path + ReplicaFollower.PositionSuffix);
-        Platform.Files.SyncFolder(Path.GetDirectoryName(path)!);
+        CurrentPlatform.Files.SyncFolder(Path.GetDirectoryName(path)!);
     }
 
     private SqliteRestoreException OutputExists() =>

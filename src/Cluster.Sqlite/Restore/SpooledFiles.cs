@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Local copies of many files in one spool. All are added before the first is opened.</summary>
 internal sealed class SpooledFiles(string folder, CancellationToken cancellation) : IDisposable

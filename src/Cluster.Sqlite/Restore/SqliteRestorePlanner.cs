@@ -2,7 +2,7 @@ using System.Globalization;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>Chooses the files of one restore: the last snapshot within the target, then the files that reach furthest.</summary>
 internal sealed class SqliteRestorePlanner(

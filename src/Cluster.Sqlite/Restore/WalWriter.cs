@@ -4,7 +4,7 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 using static System.Buffers.Binary.BinaryPrimitives;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Restore;
 
 /// <summary>
 /// Commits whole pages to a database in WAL mode, which SQL cannot do. To other connections it is an ordinary writer.
@@ -42,8 +42,8 @@ internal sealed class WalWriter : IDisposable
             _frame = new byte[SqliteWalReader.FrameHeaderBytes + PageSize];
             _inodes = _connection.ReadInodes(_connection.FilePath);
             string wal = _connection.FilePath + "-wal";
-            Platform.Files.SyncFolder(Path.GetDirectoryName(wal)!);
-            _wal = Platform.Files.Wrap(Platform.Files.OpenHandle(wal, FileMode.Open), wal);
+            CurrentPlatform.Files.SyncFolder(Path.GetDirectoryName(wal)!);
+            _wal = CurrentPlatform.Files.Wrap(CurrentPlatform.Files.OpenHandle(wal, FileMode.Open), wal);
         }
         catch
         {

@@ -1,8 +1,7 @@
 using System.Globalization;
-using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>A replica in an object store. The names of keys and metadata are Litestream's, which differ by store.</summary>
 internal sealed class BucketReplicaStore(StoreLocation location, ReplicaKeys keys, string? temporaryFolder) : ObjectReplicaStore(keys)

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Security.Cryptography;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>
 /// Reads ranges of a binary age file. Its chunks have a fixed size, and each is authenticated together with its number and whether it is

@@ -1,15 +1,14 @@
-using Cluster.Storage;
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>A replica in <c>ROOT/ltx/LEVEL/</c>. A file's modification time is the timestamp of its header.</summary>
 internal sealed class FolderReplicaStore(string root, ReplicaKeys? keys = null) : ObjectReplicaStore(keys ?? ReplicaKeys.None)
 {
-    private readonly ISystemFiles _files = Platform.Files;
+    private readonly ISystemFiles _files = CurrentPlatform.Files;
     private readonly HashSet<string> _prepared = [];
     private FolderObjectStore? _objects;
 

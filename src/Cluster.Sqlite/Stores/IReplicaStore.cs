@@ -1,4 +1,3 @@
-using Cluster.Storage;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;

@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>A file in a folder, or the copy of a file that can only be read in sequence.</summary>
 internal sealed class LocalReplicaFile(string name, Stream seekable, Spool? copy = null) : ReplicaFile

@@ -1,10 +1,9 @@
 using System.Text;
-using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>
 /// What the folder and bucket stores share: file names and encryption. Every LTX file of every level passes through the keys here.

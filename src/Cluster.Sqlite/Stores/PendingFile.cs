@@ -4,7 +4,7 @@ using Cluster.Storage.Archive;
 using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>
 /// A file that gets its name only when it is complete and synced. A crash leaves the old state or the new one, and maybe a temporary file.
@@ -14,7 +14,7 @@ internal sealed partial class PendingFile : ForwardStream
 {
     private const int WritebackBytes = 8 << 20;
 
-    private readonly ISystemFiles _files = Platform.Files;
+    private readonly ISystemFiles _files = CurrentPlatform.Files;
     private readonly string _path;
     private readonly SafeFileHandle _handle;
     private readonly CancellationToken _cancellation;
@@ -25,8 +25,8 @@ internal sealed partial class PendingFile : ForwardStream
     {
         (_path, _cancellation) = (path, cancellation);
         var temporary = $"{path}.{Random.Shared.NextInt64():x16}.tmp";
-        _handle = Platform.Files.OpenHandle(temporary, FileMode.CreateNew);
-        Content = Platform.Files.Wrap(_handle, temporary);
+        _handle = CurrentPlatform.Files.OpenHandle(temporary, FileMode.CreateNew);
+        Content = CurrentPlatform.Files.Wrap(_handle, temporary);
 
         // On a file system without locks, DeleteAbandoned gets no lock either and deletes nothing.
         _ = Succeeds(() => _files.TryLock(_handle, temporary));
@@ -44,10 +44,10 @@ internal sealed partial class PendingFile : ForwardStream
         {
             try
             {
-                using var handle = Platform.Files.OpenHandle(path, FileMode.Open);
-                if (!Succeeds(() => Platform.Files.TryLock(handle, path))) continue;
+                using var handle = CurrentPlatform.Files.OpenHandle(path, FileMode.Open);
+                if (!Succeeds(() => CurrentPlatform.Files.TryLock(handle, path))) continue;
                 if (OperatingSystem.IsWindows()) handle.Dispose();
-                Platform.Files.Delete(path);
+                CurrentPlatform.Files.Delete(path);
             }
             catch (StorageFailedException error) when (error.Failure is StorageFailure.Missing or StorageFailure.NotWritable)
             {

@@ -1,6 +1,6 @@
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>An object's stored bytes, by one request per read. All responses must have the same tag, so versions never mix.</summary>
 internal sealed class RemoteReplicaFile : ReplicaFile

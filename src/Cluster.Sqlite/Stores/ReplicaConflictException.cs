@@ -1,6 +1,6 @@
 using Cluster.Storage;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>The replica already has a different level-0 file with the same TXID.</summary>
 internal sealed class ReplicaConflictException(string address, LtxFileInfo file)

@@ -1,6 +1,6 @@
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>Rejects ranges outside the file. Offsets come from the file's own index, so such a range means damage.</summary>
 internal abstract class ReplicaFile : IReplicaFile

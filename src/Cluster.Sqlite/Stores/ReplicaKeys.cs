@@ -1,7 +1,8 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>The age keys of a replica. Each file is encrypted as a whole and keeps its name.</summary>
 internal sealed class ReplicaKeys

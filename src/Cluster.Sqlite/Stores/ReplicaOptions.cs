@@ -1,3 +1,4 @@
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite;

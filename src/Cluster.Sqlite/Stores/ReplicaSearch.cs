@@ -1,6 +1,6 @@
 using Cluster.Storage.Sqlite;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>Finds the replicas below a folder or a key prefix.</summary>
 internal static class ReplicaSearch

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>Parses Litestream's replica URLs. Errors never quote the whole URL, which may hold a secret.</summary>
 internal static partial class ReplicaUrl

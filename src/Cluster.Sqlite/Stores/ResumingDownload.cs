@@ -1,7 +1,7 @@
 using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>An object as a blocking stream. A broken connection is reopened at the same offset, underneath any decryption.</summary>
 internal sealed class ResumingDownload(

@@ -1,9 +1,8 @@
 using System.Buffers;
 using Cluster.Storage.Archive;
 using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>Content that is written once and then read any number of times. Above a limit it moves to a scratch file.</summary>
 internal sealed class Spool(string? folder, CancellationToken cancellation) : ForwardStream

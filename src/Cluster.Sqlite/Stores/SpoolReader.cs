@@ -2,7 +2,7 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Sqlite;
+namespace Cluster.Sqlite.Stores;
 
 /// <summary>Reads a spool's file, and returns no byte before its block has matched the CRC that was taken while it was written.</summary>
 internal sealed class SpoolReader(SafeFileHandle file, long length, List<uint> runningCrcs) : Stream

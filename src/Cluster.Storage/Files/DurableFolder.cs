@@ -1,3 +1,5 @@
+using Cluster.Storage.Platform;
+
 namespace Cluster.Storage.Files;
 
 /// <summary>Creates a folder whose name survives a power loss. Otherwise even synced files could vanish with the folder.</summary>

@@ -1,6 +1,9 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;

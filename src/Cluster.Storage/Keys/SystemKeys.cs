@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Spaces;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>

@@ -1,3 +1,11 @@
+using Cluster.Storage.Log.Buffers;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Truncation;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Memory;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>

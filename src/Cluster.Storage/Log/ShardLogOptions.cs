@@ -1,4 +1,5 @@
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log;

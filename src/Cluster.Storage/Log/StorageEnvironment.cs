@@ -1,6 +1,7 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Storage.Log;
 
@@ -60,13 +61,13 @@ public sealed record StorageEnvironment
     /// <summary>The production environment. The caller owns the scheduler.</summary>
     public static StorageEnvironment ForProcess(IStorageScheduler scheduler, IStorageEvents? events = null) => new()
     {
-        Files = Platform.Files,
+        Files = CurrentPlatform.Files,
         Scheduler = scheduler,
         Time = TimeProvider.System,
         Cache = CollectionCache.OfProcess,
         Parallel = Environment.ProcessorCount > 1,
         RandomId = static () => unchecked((ulong)Random.Shared.NextInt64(long.MinValue, long.MaxValue)),
-        BootId = Platform.BootId,
+        BootId = CurrentPlatform.BootId,
         Events = events ?? IStorageEvents.Silent,
         CrashPoints = EnvironmentCrashPoints.FromEnvironment(),
     };

@@ -1,4 +1,4 @@
-namespace Cluster;
+namespace Cluster.Storage.Memory;
 
 /// <summary>What the keys of one store take of the budget. Owner only, except for <see cref="Bytes"/>.</summary>
 internal sealed class KeyCharge(MemoryBudget budget)

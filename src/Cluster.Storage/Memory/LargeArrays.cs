@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Cluster.Storage.Memory;
 
 // Its released namespace.
 namespace Cluster.Actors.Wire;

@@ -1,4 +1,4 @@
-namespace Cluster;
+namespace Cluster.Storage.Memory;
 
 /// <summary>
 /// Counts the memory of keys and of work against a <see cref="MemoryPlan"/>. Work is what clients hold, and leases. Either takes at most

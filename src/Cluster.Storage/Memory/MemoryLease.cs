@@ -1,4 +1,4 @@
-namespace Cluster;
+namespace Cluster.Storage.Memory;
 
 /// <summary>The memory of one piece of work. It can be used again after its disposal. One thread at a time.</summary>
 internal sealed class MemoryLease(MemoryBudget budget) : IDisposable

@@ -1,4 +1,4 @@
-namespace Cluster;
+namespace Cluster.Storage.Memory;
 
 /// <summary>How a node divides its memory (docs/operations/memory.md).</summary>
 /// <param name="Bytes">All that the node may use.</param>

@@ -1,8 +1,9 @@
 using Cluster.Actors.Wire;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Buffers;
+using Cluster.Storage.Platform;
 
-namespace Cluster;
+namespace Cluster.Storage.Memory;
 
 /// <summary>
 /// Watches the real size of a node's own process. That includes what no counter knows: garbage, pooled buffers, and what the C library
@@ -30,10 +31,10 @@ internal sealed class ResidentMemory
     {
         _plan = plan;
         if (plan.Share != 1)
-            Platform.KeepHeapSmall();
+            CurrentPlatform.KeepHeapSmall();
     }
 
-    public long Bytes => Platform.ResidentBytes;
+    public long Bytes => CurrentPlatform.ResidentBytes;
 
     /// <summary>The process is near its limit even after a release.</summary>
     public bool IsExhausted => _isExhausted;
@@ -82,6 +83,6 @@ internal sealed class ResidentMemory
         LargeArrays.Trim(TimeSpan.Zero);
         LargeBlocks.Trim(TimeSpan.Zero);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
-        Platform.TrimHeap();
+        CurrentPlatform.TrimHeap();
     }
 }

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Storage.Time;
 

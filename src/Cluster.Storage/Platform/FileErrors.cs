@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform.Linux;
+using Cluster.Storage.Platform.Portable;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>Converts the error numbers of each system, and .NET's exceptions, to the one type that callers handle.</summary>
 internal static class FileErrors

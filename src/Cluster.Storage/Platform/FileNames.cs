@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>Users' names as file names. Windows reserves some, and it and macOS ignore case.</summary>
 internal static partial class FileNames

@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Files;
+using Cluster.Storage.Files;
+
+namespace Cluster.Storage.Platform;
 
 /// <summary>A <see cref="FileOpening"/> in .NET's terms.</summary>
 internal static class FileOpenings

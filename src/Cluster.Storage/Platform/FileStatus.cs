@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform.Linux;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>What .NET does not report about a file. The inode of a missing file is 0. On Unix the file is not opened.</summary>
 internal readonly partial record struct FileStatus(ulong Inode, int Type)
@@ -37,7 +38,7 @@ internal readonly partial record struct FileStatus(ulong Inode, int Type)
         if (Directory.Exists(path)) return new FileStatus(0, S_IFDIR);
         try
         {
-            using var file = Platform.Files.OpenHandle(path, FileMode.Open, FileAccess.Read);
+            using var file = CurrentPlatform.Files.OpenHandle(path, FileMode.Open, FileAccess.Read);
             if (GetFileInformationByHandle(file, status) == 0) throw FileErrors.Last("look up", path);
             return new FileStatus(ulong.RotateLeft(BitConverter.ToUInt64(status[IndexHighAt..]), 32), S_IFREG);
         }

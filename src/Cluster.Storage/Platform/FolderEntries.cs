@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>The operations on names that both forms leave to .NET.</summary>
 internal static class FolderEntries

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 
-namespace Cluster.Actors.Dispatch;
+namespace Cluster.Storage.Platform;
 
 /// <summary>Tells one thread which of many sockets are ready, with the flags of <see cref="Epoll"/>. Only that thread polls.</summary>
 internal interface IPoller : IDisposable

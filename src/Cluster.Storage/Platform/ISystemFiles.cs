@@ -1,6 +1,7 @@
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>The real file system, which has locks and handles too. On Unix, what it creates is accessible to its owner only.</summary>
 internal interface ISystemFiles : IFileLayer

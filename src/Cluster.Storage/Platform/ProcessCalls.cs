@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>What the command line needs to know of its standard streams, and to do to its children.</summary>
 internal static partial class ProcessCalls

@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform.Linux;
+using Cluster.Storage.Platform.Portable;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>
 /// An exclusive lock on bytes below 2 GiB that conflicts with SQLite's locks. It belongs to the handle. So unlike a POSIX lock it also

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>A temporary file, on Unix without a name. Its space is freed when it is closed or the process dies.</summary>
 internal static class ScratchFile
@@ -7,7 +7,7 @@ internal static class ScratchFile
     public static FileStream Create(string? folder)
     {
         folder = Path.GetFullPath(folder ?? Path.GetTempPath());
-        Platform.Files.CreateFolder(folder);
+        CurrentPlatform.Files.CreateFolder(folder);
         var path = Path.Combine(folder, $"scratch-{Guid.NewGuid():N}.tmp");
         if (OperatingSystem.IsWindows())
         {
@@ -15,7 +15,7 @@ internal static class ScratchFile
                 new FileStream(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0, FileOptions.DeleteOnClose));
         }
 
-        var handle = Platform.Files.OpenHandle(path, FileMode.CreateNew);
+        var handle = CurrentPlatform.Files.OpenHandle(path, FileMode.CreateNew);
         FolderEntries.Delete(path);
         return new FileStream(handle, FileAccess.ReadWrite, bufferSize: 0);
     }

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform.Linux;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform;
 
 /// <summary>
 /// Calls that Linux and macOS both have, and that .NET lacks or whose errors it hides. None passes a variadic argument, which macOS on

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Platform;
 
 /// <summary>
 /// An auto-reset event for one waiter, on Linux's futex. The runtime's events and monitors take a lock around their wake-up. A waiter that
@@ -17,7 +17,7 @@ internal sealed unsafe partial class WakeSignal
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
     /// <summary>The portable form waits on this instead. The slim kinds spin and yield first, which is slow on a busy machine.</summary>
-    private readonly AutoResetEvent? _portable = Platform.IsPortable ? new AutoResetEvent(false) : null;
+    private readonly AutoResetEvent? _portable = CurrentPlatform.IsPortable ? new AutoResetEvent(false) : null;
 
     /// <summary>The C library has no function for it.</summary>
     public static long FutexCallOf(Architecture processor) =>

@@ -1,5 +1,8 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Truncation;
 
 namespace Cluster.Storage.Repair;
 

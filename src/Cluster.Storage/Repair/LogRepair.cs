@@ -1,6 +1,10 @@
 using System.Globalization;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;

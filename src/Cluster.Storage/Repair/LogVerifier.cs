@@ -1,7 +1,10 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;

@@ -1,6 +1,6 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
 using static Cluster.Storage.Repair.SegmentDump;
 

@@ -1,4 +1,5 @@
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
 
 namespace Cluster.Storage.Snapshots;
 

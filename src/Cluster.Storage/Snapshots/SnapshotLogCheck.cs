@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 

@@ -3,6 +3,7 @@ using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
 

@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Snapshots;

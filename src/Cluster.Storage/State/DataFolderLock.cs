@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
+using Cluster.Storage.Platform.Portable;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Storage.State;
@@ -27,7 +29,7 @@ public sealed class DataFolderLock : IDisposable
     public static DataFolderLock Acquire(string folder)
     {
         var pidPath = Path.Combine(folder, PidFileName);
-        var files = Platform.Files;
+        var files = CurrentPlatform.Files;
         DurableFolder.Ensure(files, folder);
         var handle = files.OpenHandle(Path.Combine(folder, LockFileName), FileMode.OpenOrCreate);
         try
@@ -58,7 +60,7 @@ public sealed class DataFolderLock : IDisposable
             // A stale pid file is harmless: the lock is authoritative.
         }
 
-        Platform.Files.Unlock(_handle);
+        CurrentPlatform.Files.Unlock(_handle);
         _handle.Dispose();
     }
 

@@ -1,4 +1,6 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 

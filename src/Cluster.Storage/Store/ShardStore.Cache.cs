@@ -1,5 +1,6 @@
 using System.Buffers;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage;
 

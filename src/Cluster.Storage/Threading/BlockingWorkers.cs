@@ -1,3 +1,5 @@
+using Cluster.Storage.Threading;
+
 namespace Cluster.Storage;
 
 /// <summary>Work that may block on the disk. It reports its own result, as a message to an actor, and does not throw.</summary>

@@ -1,4 +1,4 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Threading;
 
 /// <summary>
 /// Coordinates a shutdown that runs once, however many callers request it. Each callback runs once with the outcome: on the thread that

@@ -1,4 +1,4 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Threading;
 
 /// <summary>
 /// A thread-safe reference count that starts at one, for the owner. Once it reaches zero the object is never used again. Keep it in a field

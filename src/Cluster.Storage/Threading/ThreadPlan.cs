@@ -1,4 +1,4 @@
-namespace Cluster;
+namespace Cluster.Storage.Threading;
 
 /// <summary>How many threads a node has for each kind of work (docs/operations/sizing.md).</summary>
 /// <param name="EventLoops">They serve sockets, direct reads and short turns of shards.</param>

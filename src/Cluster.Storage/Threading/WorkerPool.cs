@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Cluster.Storage.Log;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Threading;
 
 /// <summary>
 /// A bounded number of threads with one queue. They start on demand and end when idle, so a pool that is not used costs nothing and needs

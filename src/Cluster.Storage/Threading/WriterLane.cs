@@ -1,6 +1,8 @@
 using System.Diagnostics;
+using Cluster.Storage.Log;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Threading;
 
 /// <summary>One writer thread: waits for participants, then runs their round. It allocates nothing per round.</summary>
 /// <remarks>

@@ -1,3 +1,5 @@
+using Cluster.Storage.Threading;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>

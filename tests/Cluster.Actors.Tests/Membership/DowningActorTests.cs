@@ -4,6 +4,7 @@ using Akka.Remote;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Membership;

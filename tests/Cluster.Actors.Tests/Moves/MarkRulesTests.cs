@@ -1,4 +1,4 @@
-using Cluster.Actors.Moves;
+using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
 using Xunit;
 

@@ -1,5 +1,7 @@
-using Cluster.Actors.Moves;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Moves;

@@ -1,4 +1,4 @@
-using Cluster.Actors.Peers.Parking;
+using Cluster.Shards.Host.Parking;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

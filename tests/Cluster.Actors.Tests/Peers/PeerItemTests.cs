@@ -2,8 +2,9 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Followers.Repair;
 using Cluster.Storage;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

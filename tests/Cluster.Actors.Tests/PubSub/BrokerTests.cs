@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Actors.PubSub;
 using Cluster.Actors.Wire;
+using Cluster.Shards.PubSub;
 using Xunit;
 
 namespace Cluster.Actors.Tests.PubSub;

@@ -1,12 +1,13 @@
 using Cluster.Storage;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
 
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>Real files whose syncs fail on demand, and that count what is read.</summary>
 internal sealed class FaultyFiles : IFileLayer
 {
-    private readonly ISystemFiles _real = Platform.Files;
+    private readonly ISystemFiles _real = CurrentPlatform.Files;
 
     private long _readBytes;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Host;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

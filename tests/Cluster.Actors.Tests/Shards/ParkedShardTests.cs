@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers.Repair;
 using Cluster.Storage;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

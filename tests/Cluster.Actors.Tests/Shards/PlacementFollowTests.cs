@@ -4,6 +4,8 @@ using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Reports;
+using Cluster.Shards.Topology.UnsafeRecovery;
 using Cluster.Storage;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Execution.Admission;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -19,7 +19,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
     private readonly WriterPool _writers = new(1);
     private readonly ManualTimeProvider _time = new();
     private readonly ShardStore _store;
-    private readonly CommandEvaluator _evaluator;
+    private readonly BatchAppender _appender;
     private readonly SessionStamp _stamp = new(SessionId.Create(1, 7), 1);
 
     public RepeatedEvaluationTests()
@@ -40,7 +40,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
                 BufferBytes = 1 << 20,
             },
         });
-        _evaluator = new CommandEvaluator(_store, new HybridClock(_time), WritePolicy.Quorum);
+        _appender = new BatchAppender(_store, new HybridClock(_time), WritePolicy.Quorum);
     }
 
     [Fact]
@@ -190,12 +190,12 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
         Directory.Delete(_folder, recursive: true);
     }
 
-    void IBatchOwner.Completed(CommandBatch batch) => Assert.Fail("an evaluator completes no batch");
+    void IBatchOwner.Completed(CommandBatch batch) => Assert.Fail("an appender completes no batch");
 
     private int Evaluate(CommandBatch batch, int from)
     {
         batch.Owner ??= this;
-        return _evaluator.Evaluate(batch, Term, new HeldBatch(batch) { Next = from }).Next;
+        return _appender.Evaluate(batch, Term, new HeldBatch(batch) { Next = from }).Next;
     }
 
     private CommandBatch Batch(int commands)

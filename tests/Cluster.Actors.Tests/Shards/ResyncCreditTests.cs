@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Shards.Execution.Admission;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

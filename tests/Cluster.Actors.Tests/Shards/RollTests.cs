@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Topology.UnsafeRecovery;
 using Cluster.Storage;
 using Xunit;
 

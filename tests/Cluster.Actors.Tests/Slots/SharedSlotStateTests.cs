@@ -1,4 +1,5 @@
 using Cluster.Actors.Slots;
+using Cluster.Shards.Slots;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Slots;

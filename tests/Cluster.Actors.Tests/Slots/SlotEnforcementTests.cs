@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Tests.Shards;
+using Cluster.Shards.Slots;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;

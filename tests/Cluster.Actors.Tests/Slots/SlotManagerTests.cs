@@ -7,6 +7,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Tests.Persistence;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Slots;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;

@@ -1,7 +1,9 @@
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Resharding;
+using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

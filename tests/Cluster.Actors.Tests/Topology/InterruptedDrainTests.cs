@@ -3,6 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage;
 using Xunit;
 

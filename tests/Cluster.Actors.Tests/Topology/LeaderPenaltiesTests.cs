@@ -1,5 +1,6 @@
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

@@ -1,3 +1,6 @@
+using Cluster.Buckets.Commands;
+using Cluster.Buckets.Queries;
+
 namespace Cluster.Buckets.Tests;
 
 /// <summary>

@@ -1,3 +1,6 @@
+using Cluster.Commands.Dump;
+using Cluster.Commands.Streams;
+
 namespace Cluster.Commands.Tests.Dump;
 
 public class RdbTests

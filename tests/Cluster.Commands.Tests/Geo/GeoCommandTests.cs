@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Commands.Geo;
 
 namespace Cluster.Commands.Tests;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Journals;
+
 namespace Cluster.Commands.Tests;
 
 public class JournalCommandTests

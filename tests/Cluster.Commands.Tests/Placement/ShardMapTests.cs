@@ -1,3 +1,4 @@
+using Cluster.Commands.Placement;
 using Xunit;
 
 namespace Cluster.Commands.Tests.Placement;

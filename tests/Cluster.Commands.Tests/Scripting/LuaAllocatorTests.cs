@@ -1,4 +1,4 @@
-using Cluster.Commands.Scripting;
+using Cluster.Commands.Scripting.Lua;
 
 namespace Cluster.Commands.Tests;
 

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Client;
+using Akka.Persistence.Replicated.Queries;
 using Xunit.Abstractions;
 using static Cluster.Journal.Tests.SqlApplication;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
-using Cluster.Node.BucketCluster;
+using Cluster.Server.Buckets;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Node.CommandLine;
+using Cluster.Node.Verbs.Buckets;
 using Xunit;
 
 namespace Cluster.Node.Tests.BucketCluster;

@@ -1,8 +1,11 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
-using Cluster.Node.BucketCluster;
+using Cluster.Buckets.Bson;
+using Cluster.Buckets.Commands;
+using Cluster.Buckets.Writes;
 using Cluster.Node.Tests.PageLogs;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Buckets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using MongoDB.Bson;

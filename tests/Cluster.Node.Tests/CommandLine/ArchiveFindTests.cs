@@ -1,4 +1,4 @@
-using Cluster.Node.CommandLine.Archive;
+using Cluster.Node.Verbs.Archive;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Xunit;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Membership;
-using Cluster.Node.CommandLine;
+using Cluster.Storage.Platform;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;
@@ -56,7 +56,7 @@ public class CommandLineTests
     public async Task An_unreadable_state_file_ends_the_node_with_one_line_and_no_stack_trace(int at, byte value, int code, string named)
     {
         using var folder = new TemporaryFolder();
-        new BootstrapFile(Platform.Files, folder.Path).Save(BootstrapState.Empty);
+        new BootstrapFile(CurrentPlatform.Files, folder.Path).Save(BootstrapState.Empty);
         string path = Path.Combine(folder.Path, BootstrapFile.FileName);
         byte[] bytes = await File.ReadAllBytesAsync(path);
         bytes[at] = value;

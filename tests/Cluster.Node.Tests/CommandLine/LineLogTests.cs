@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using Cluster.Node.CommandLine;
+using Cluster.Node.Verbs.Output;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.CommandLine;
+using Cluster.Node.Verbs.Administration;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;

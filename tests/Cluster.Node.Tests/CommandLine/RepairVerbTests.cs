@@ -1,4 +1,3 @@
-using Cluster.Node.CommandLine;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Threading.Channels;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Http;
 using Cluster.Node.Tests.Processes;
+using Cluster.Node.Verbs.Administration;
+using Cluster.Server.Http.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;

@@ -1,5 +1,5 @@
 using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Archive;
+using Cluster.Server.Http.Archive;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;

@@ -1,10 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Health;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,9 +1,10 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using Cluster.Actors.Membership;
-using Cluster.Node.CommandLine;
+using Cluster.Node.Verbs.Output;
 using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 using Xunit;
 
@@ -188,7 +189,7 @@ public sealed class VerifyVerbTests : IDisposable, ILogListener, IRecordReplay
 
     private void Node(Guid cluster, int[] shards, long incarnation = 1)
     {
-        new BootstrapFile(Platform.Files, _folder.Path).Save(BootstrapState.Empty);
+        new BootstrapFile(CurrentPlatform.Files, _folder.Path).Save(BootstrapState.Empty);
         var file = NodeStateFile.Open(_folder.Path, StorageEnvironment.ForProcess(_pool), Guid.NewGuid());
         using var saved = new CountdownEvent(1 + shards.Length);
         file.SaveClusterId(cluster, _ => saved.Signal());

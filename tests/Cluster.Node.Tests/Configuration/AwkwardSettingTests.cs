@@ -1,5 +1,6 @@
 using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Processes;
+using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;

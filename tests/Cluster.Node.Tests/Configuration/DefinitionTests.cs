@@ -1,4 +1,4 @@
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;

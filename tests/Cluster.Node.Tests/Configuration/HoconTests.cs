@@ -2,7 +2,7 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Cluster.Node.Configuration;
-using Cluster.Node.Configuration.Hocon;
+using Cluster.Server.Settings.Hocon;
 using Cluster.TestSupport;
 using Xunit;
 

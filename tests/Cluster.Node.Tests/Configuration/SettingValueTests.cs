@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;

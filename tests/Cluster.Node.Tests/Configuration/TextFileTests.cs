@@ -1,8 +1,9 @@
 using System.Text;
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
+using Cluster.Sqlite.Daemon.Configuration;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;

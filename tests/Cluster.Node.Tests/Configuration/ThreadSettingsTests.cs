@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Node.Tests.Configuration;

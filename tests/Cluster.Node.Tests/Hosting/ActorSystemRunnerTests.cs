@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka;
 using Akka.Actor;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

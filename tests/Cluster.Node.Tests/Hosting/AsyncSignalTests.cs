@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Cluster.Actors.Dispatch;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Actors.Dispatch;
+using Cluster.Storage.Platform;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;
@@ -116,7 +117,7 @@ public sealed class EventLoopTests : IDisposable
         Assert.All(Enumerable.Range(0, 1000), look => Assert.False(watch.IsStuck(piece: 1, (IsBlocked: look % 2 == 0, 500 + look / 500))));
         Assert.False(watch.IsStuck(piece: 2, (IsBlocked: false, 900)));
         Assert.True(watch.IsStuck(piece: 2, (IsBlocked: false, 903)));
-        Assert.False(Platform.WatchThisThread()().IsBlocked);
+        Assert.False(CurrentPlatform.WatchThisThread()().IsBlocked);
     }
 
     [Theory]

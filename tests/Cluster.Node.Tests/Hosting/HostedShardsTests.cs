@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
+using Cluster.Shards.Execution;
 using Cluster.Storage.Time;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

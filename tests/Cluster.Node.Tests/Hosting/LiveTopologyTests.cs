@@ -4,7 +4,6 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
 using Cluster.Storage.Time;
 using Xunit;
 

@@ -7,7 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Dispatch;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting.Network.Loops;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

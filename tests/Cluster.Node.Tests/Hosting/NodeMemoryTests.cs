@@ -1,5 +1,4 @@
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,7 +1,6 @@
 using Cluster.Actors;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

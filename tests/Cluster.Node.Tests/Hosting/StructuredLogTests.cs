@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Node.Hosting;
+using Cluster.Shards.Host;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -22,10 +23,10 @@ public sealed class StructuredLogTests
             akka.logger-startup-timeout = 2m
             """;
         using var system = ActorSystem.Create("log", BootstrapSetup.Create().WithConfig(config).And(new NodeLogSetup(logs)));
-        IShardJournal journal = new ShardJournal(system.Log, 3);
+        IShardLogger logger = new ShardLogger(system.Log, 3);
         const string Template = "{Key} took {Seconds:F1} s";
-        journal.Warning(Template, "{tag}", 1.54);
-        journal.Info("{as} it {{is}}");
+        logger.Warning(Template, "{tag}", 1.54);
+        logger.Info("{as} it {{is}}");
 
         var (text, fields) = await recorder.NextAsync();
         Assert.Equal("shard 3: {tag} took 1.5 s", text);

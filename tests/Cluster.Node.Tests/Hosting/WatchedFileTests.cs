@@ -1,4 +1,3 @@
-using Cluster.Node.Hosting;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Archive;
+using Cluster.Server.Http.Slots;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Hosting.Network;
+using Cluster.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Slots;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

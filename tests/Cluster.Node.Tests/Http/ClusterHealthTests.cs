@@ -1,7 +1,8 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Status;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;

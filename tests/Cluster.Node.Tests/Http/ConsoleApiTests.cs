@@ -1,9 +1,8 @@
 using System.Net;
 using System.Net.Http.Json;
-using Cluster.Node.CommandLine;
+using Cluster.Commands.Placement;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Node.Http;
+using Cluster.Server.Http.ConsoleRoutes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

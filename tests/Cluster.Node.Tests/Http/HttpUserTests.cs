@@ -3,7 +3,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
 using Cluster.Node.Tests.Processes;
 using Microsoft.Extensions.Logging;
 using Xunit;

@@ -1,7 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Http;
+using Cluster.Node.Verbs.Administration;
+using Cluster.Server.Http.Overview;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Node.Tests.Http;

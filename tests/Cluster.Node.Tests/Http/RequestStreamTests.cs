@@ -1,4 +1,4 @@
-using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Requests;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

@@ -4,10 +4,12 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Access;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
-using static Cluster.Node.Http.Right;
+using static Cluster.Server.Http.Access.Right;
 
 namespace Cluster.Node.Tests.Http;
 

@@ -1,9 +1,12 @@
 using System.Text.RegularExpressions;
-using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Access;
+using Cluster.Server.Http.OpenApi;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;

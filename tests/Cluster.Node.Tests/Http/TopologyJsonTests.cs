@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.Http;
+using Cluster.Server.Http.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

@@ -1,7 +1,10 @@
 using System.Collections;
 using System.IO.Compression;
-using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Move;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Placement;
+using Cluster.Node.Import;
+using Cluster.Node.Import.Source;
+using Cluster.Node.Verbs.Administration;
 using Cluster.Scenarios.Move;
 using Xunit;
 using Poll = Cluster.Scenarios.Harness.Poll;

@@ -1,4 +1,4 @@
-using Cluster.Node.CommandLine;
+using Cluster.Node.Verbs.Administration;
 using Cluster.Scenarios.Move;
 using Xunit;
 using Folder = Cluster.Scenarios.Harness.Folder;

@@ -1,6 +1,10 @@
 using System.Text;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Table;
 using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Move;
+using Cluster.Node.Import;
+using Cluster.Node.Import.Source;
+using Cluster.Node.Import.Target;
 using Cluster.Scenarios.Move;
 using Cluster.TestSupport;
 using Xunit;
@@ -40,7 +44,7 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
     public async Task A_key_that_changes_between_two_parts_is_read_again()
     {
         await RunAsync([.. "abc".Select(letter => $"RPUSH queue {new string(letter, 600_000)}")]);
-        using var log = new MoveLog(TextWriter.Null, TextWriter.Null);
+        using var log = new ImportLog(TextWriter.Null, TextWriter.Null);
         using var reader = new ClusterReader(new TargetCluster(Address, "--at", log, default));
         var sink = new Interrupting(() => reader.Call(0, "LPOP", "queue"));
         reader.Read(0, [[.. "queue"u8]], sink);
@@ -94,7 +98,7 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
         var replies = await Contents.RunAsync(Port, ["SELECT 1", .. drawn]);
         string[] sent = [.. drawn.Where((command, i) =>
             $"{replies[i + 1]}" is not (['-', ..] or "(nil)") && (replies[i + 1].Text != "0" || command[..4] is not ("SMOV" or "COPY")))];
-        using var log = new MoveLog(TextWriter.Null, TextWriter.Null);
+        using var log = new ImportLog(TextWriter.Null, TextWriter.Null);
         var (options, random) = (new ImportOptions(new DatabaseMap([]), log, default), new Random(seed));
         var cluster = new TargetCluster(Address, "--into", log, default);
         for (long offset = 0; offset < sent.Length;)

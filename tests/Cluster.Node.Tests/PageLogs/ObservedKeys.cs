@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Node.Tests.PageLogs;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Actors.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage.Checksums;
 using Cluster.TestSupport;
 using Xunit;

@@ -3,6 +3,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Node.Tests.Resp;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage;
 using Xunit;
 

@@ -3,8 +3,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Cluster.Node.CommandLine.Sqlite;
-using Cluster.Node.Http;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using Cluster.Storage.Platform;
 using Cluster.Storage.Time;
 using Xunit;
 
@@ -39,7 +40,7 @@ public sealed class GoldenFolderTests : IDisposable
     public void The_clock_file_and_a_clock_record_hold_the_leap()
     {
         string data = Extract("folder-clock-leap", "node");
-        var state = ClockState.Load(Platform.Files, data)!;
+        var state = ClockState.Load(CurrentPlatform.Files, data)!;
         Assert.Equal((13_615_266_085, 1_798_163_698_889_795, new ClockLeaps(1, 3_599_999_997)), (state.Steady, state.Time, state.Leaps));
 
         byte[] segment = File.ReadAllBytes(Path.Combine(data, "shard-0000", "wal-0000000000000001-0000000000000009.seg"));

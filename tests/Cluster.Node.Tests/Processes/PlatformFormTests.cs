@@ -1,3 +1,4 @@
+using Cluster.Storage.Platform;
 using Xunit;
 
 namespace Cluster.Node.Tests.Processes;
@@ -14,7 +15,7 @@ public sealed class PlatformFormTests
         {
             string trace = Path.Combine(traces.Path, "bindings");
             using var node = NodeProcess.StartWithVariables(
-                data.Path, (Platform.Variable, form), ("LD_DEBUG", "bindings"), ("LD_DEBUG_OUTPUT", trace));
+                data.Path, (CurrentPlatform.Variable, form), ("LD_DEBUG", "bindings"), ("LD_DEBUG_OUTPUT", trace));
             using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
             Assert.Equal($":{round + 1}", await client.CallAsync("INCR starts"));
 

@@ -1,4 +1,4 @@
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting.Network;
 using Xunit;
 
 namespace Cluster.Node.Tests.Processes;

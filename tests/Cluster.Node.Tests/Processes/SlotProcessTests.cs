@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Cluster.Node.CommandLine;
 using Xunit;
 
 namespace Cluster.Node.Tests.Processes;

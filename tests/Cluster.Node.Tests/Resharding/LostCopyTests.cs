@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Tests.Processes;
 using Cluster.Scenarios.Harness;
 using Xunit;

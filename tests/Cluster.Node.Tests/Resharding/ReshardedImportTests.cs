@@ -1,5 +1,5 @@
-using Cluster.Node.CommandLine;
 using Cluster.Node.Tests.Move;
+using Cluster.Node.Verbs.Administration;
 using Cluster.Scenarios.Move;
 using Xunit;
 using Folder = Cluster.Scenarios.Harness.Folder;

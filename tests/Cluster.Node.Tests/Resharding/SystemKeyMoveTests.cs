@@ -1,8 +1,11 @@
 using System.Text;
-using Cluster.Actors.Moves;
-using Cluster.Actors.PageLogs;
+using Cluster.Commands.Import;
+using Cluster.Commands.Journals;
+using Cluster.Commands.Placement;
 using Cluster.Commands.Scripting;
-using Cluster.Node.SqliteCluster;
+using Cluster.Server.Sqlite;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
 using Cluster.TestSupport;
 using Xunit;

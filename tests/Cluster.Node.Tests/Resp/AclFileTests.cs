@@ -1,7 +1,6 @@
 using System.Text;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Access;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

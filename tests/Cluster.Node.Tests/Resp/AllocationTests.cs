@@ -1,6 +1,9 @@
 using System.Buffers;
 using System.Text;
 using Cluster.Node.Resp;
+using Cluster.Server.Redis;
+using Cluster.Server.Redis.Commands;
+using Cluster.Server.Redis.Pipeline;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

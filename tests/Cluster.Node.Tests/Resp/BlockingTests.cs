@@ -1,4 +1,5 @@
 using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -3,6 +3,7 @@ using System.Text;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -1,5 +1,6 @@
 using System.Text;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Catalog;
+using Cluster.Server.Redis.Commands;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

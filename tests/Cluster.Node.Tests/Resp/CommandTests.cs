@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
+using Cluster.Server.Redis.Commands;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -3,7 +3,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Topology;
 using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

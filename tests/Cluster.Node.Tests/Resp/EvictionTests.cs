@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Table;
+using Cluster.Shards.Host.Status;
+using Cluster.Shards.Upkeep.Eviction;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

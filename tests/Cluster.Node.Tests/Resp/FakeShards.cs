@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Placement;
 
 namespace Cluster.Node.Tests.Resp;
 

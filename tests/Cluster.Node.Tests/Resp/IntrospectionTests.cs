@@ -1,4 +1,5 @@
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Catalog;
+using Cluster.Server.Redis.Commands;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

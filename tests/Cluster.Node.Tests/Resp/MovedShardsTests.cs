@@ -1,7 +1,11 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.Http;
+using Cluster.Commands.Placement;
 using Cluster.Node.Resp;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Status;
+using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Resharding.Planning;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

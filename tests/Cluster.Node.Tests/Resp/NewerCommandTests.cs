@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
+using Cluster.Server.Redis.Commands;
+using Cluster.Server.Redis.Diagnostics;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

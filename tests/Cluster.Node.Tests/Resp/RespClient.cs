@@ -5,6 +5,7 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 
 namespace Cluster.Node.Tests.Resp;
 

@@ -1,5 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding.Planning;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

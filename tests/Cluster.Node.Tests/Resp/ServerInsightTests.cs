@@ -1,4 +1,4 @@
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Diagnostics;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -1,7 +1,7 @@
 using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
-using Cluster.Node.Http;
-using Cluster.Node.Resp;
+using Cluster.Server.Http;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Shared;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

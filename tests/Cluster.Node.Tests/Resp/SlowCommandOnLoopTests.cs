@@ -2,8 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Hosting;
 using Cluster.Node.Resp;
+using Cluster.Server.Hosting.Network.Loops;
+using Cluster.Server.Redis;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

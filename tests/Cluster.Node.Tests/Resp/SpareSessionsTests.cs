@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.PubSub;
+using Cluster.Shards.PubSub;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

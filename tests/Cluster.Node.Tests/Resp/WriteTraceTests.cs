@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Cluster.Actors.Shards;
 using Cluster.Node.Resp;
+using Cluster.Server.Redis.Pipeline;
+using Cluster.Shards.Host.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

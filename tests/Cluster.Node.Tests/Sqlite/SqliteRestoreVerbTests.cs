@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text.Json;
-using Cluster.Node.CommandLine;
 using Xunit;
 
 namespace Cluster.Node.Tests.Sqlite;

@@ -1,8 +1,8 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Topology;
-using Cluster.Node.SqliteCluster;
 using Cluster.Node.Tests.PageLogs;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Sqlite;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
 using Xunit;

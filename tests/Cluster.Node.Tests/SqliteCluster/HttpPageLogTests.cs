@@ -1,10 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Node.SqliteCluster;
+using Cluster.Node.Verbs.Administration;
+using Cluster.Node.Verbs.Sqlite;
 using Xunit;
 
 namespace Cluster.Node.Tests.SqliteCluster;

@@ -1,8 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Node.Hosting;
 using Cluster.Node.Tests.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.PageLogs;
-using Cluster.Node.SqliteCluster;
 using Cluster.Node.Tests.PageLogs;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Sqlite;
+using Cluster.Server.Sqlite.Sql;
 using Xunit;
 using static Cluster.Node.Tests.SqliteCluster.Hrana;
 using static Cluster.Node.Tests.SqliteCluster.TestDatabase;

@@ -2,6 +2,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Node.SqliteCluster;
+using Cluster.Server.Sqlite;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Akka.Configuration.Hocon;
-using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
 using Cluster.Scenarios.Harness;
+using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Storage.Archive.Age;
 using Xunit;
 

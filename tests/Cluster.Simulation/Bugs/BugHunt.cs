@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
 using Cluster.Simulation.Scripts;
 using Cluster.Simulation.World;
 

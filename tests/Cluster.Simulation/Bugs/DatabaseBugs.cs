@@ -1,9 +1,12 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Simulation.Nodes;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Bugs;
 

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Reads;
+using Cluster.Shards.Resharding;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Storage;

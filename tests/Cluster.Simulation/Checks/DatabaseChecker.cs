@@ -4,7 +4,7 @@ using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Checks;
 

@@ -1,6 +1,7 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Simulation.World;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Checks;
 

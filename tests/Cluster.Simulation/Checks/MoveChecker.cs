@@ -1,8 +1,10 @@
 using System.Text;
+using Cluster.Commands.Placement;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Checks;

@@ -1,6 +1,7 @@
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Simulation.Checks;
 

@@ -1,11 +1,13 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Checks;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Clocks;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;

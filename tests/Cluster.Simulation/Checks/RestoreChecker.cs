@@ -1,7 +1,9 @@
-using Cluster.Actors.Archive;
+using Cluster.Archive.Moves;
+using Cluster.Commands.Keys;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Simulation.Checks;

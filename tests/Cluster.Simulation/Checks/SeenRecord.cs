@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Shards.Resharding;
 using Cluster.Storage;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Time;
 
 namespace Cluster.Simulation.Checks;

@@ -1,4 +1,4 @@
-using Cluster.Actors.Slots;
+using Cluster.Shards.Slots;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;

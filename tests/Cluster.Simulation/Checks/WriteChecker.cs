@@ -1,7 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Simulation.Checks;
 

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Commands.Placement;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

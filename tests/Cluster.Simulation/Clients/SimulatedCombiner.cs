@@ -1,5 +1,6 @@
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 

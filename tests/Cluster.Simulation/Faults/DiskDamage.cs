@@ -3,6 +3,8 @@ using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
 using Cluster.TestSupport.Storage;
 

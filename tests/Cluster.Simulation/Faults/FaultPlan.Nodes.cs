@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Faults;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Slots.Changes;
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Nodes;

@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.UnsafeRecovery;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
 

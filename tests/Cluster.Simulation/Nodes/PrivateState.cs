@@ -2,9 +2,14 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Resharding;
+using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Nodes;

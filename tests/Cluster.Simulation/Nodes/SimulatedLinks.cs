@@ -1,9 +1,9 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
+using Cluster.Shards.Host.Parking;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
 

@@ -1,12 +1,12 @@
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Nodes;
 
 /// <summary>Replaces the actor around the product's <see cref="MoveDriver"/>. It also asks whether parents may go.</summary>
-internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, ShardDirectory directory) : IShardJournal
+internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, ShardDirectory directory) : IShardLogger
 {
     private readonly ChildCopies _copies = new(process.Router);
     private (int Move, MoveClient Client)? _driver;
@@ -36,13 +36,13 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
     {
         world.Coverage.CopiesBroken += template.Contains("again", StringComparison.Ordinal) ? 1 : 0;
         world.Coverage.CopiesResumed += template.Contains("keeps the keys", StringComparison.Ordinal) ? 1 : 0;
-        world.Trace(Node, $"{ShardJournal.TextOf(template, fields)}");
+        world.Trace(Node, $"{ShardLogger.TextOf(template, fields)}");
     }
 
     private async Task RunAsync(ShardLayout first, ShardLeadership leadership)
     {
         var client = _driver?.Client ?? new MoveClient(
-            process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next))) { Journal = this };
+            process.Router, Node.Clock, next => world.Loop.After(world.Random.Around(200), new Step(process, next))) { Logger = this };
         _driver = (first.Map.Moves, client);
         world.Coverage.Drivers++;
         try

@@ -2,6 +2,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.UnsafeRecovery;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.World;
 using Cluster.Storage;
@@ -10,7 +11,7 @@ using Cluster.Storage.Snapshots;
 namespace Cluster.Simulation.Nodes;
 
 /// <summary>Replaces the actor around the product's <see cref="ShardHost"/>: a mailbox that runs as an event, and a log.</summary>
-internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJournal
+internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardLogger
 {
     private readonly SimulatedWorld _world;
     private readonly Queue<object> _mailbox = new();
@@ -81,7 +82,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardJ
 
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
     {
-        string text = ShardJournal.TextOf(template, fields);
+        string text = IShardLogger.TextOf(template, fields);
         _world.Coverage.LeavingLeadersMoved += text.EndsWith("this node is leaving", StringComparison.Ordinal) ? 1 : 0;
         if (level == Akka.Event.LogLevel.ErrorLevel) Failed(cause, text);
         else _world.Trace(this, $"{text}");

@@ -1,9 +1,9 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Host.Parking;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

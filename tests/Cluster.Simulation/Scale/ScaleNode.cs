@@ -1,11 +1,12 @@
 using Cluster.Actors.Membership;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Resharding;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;

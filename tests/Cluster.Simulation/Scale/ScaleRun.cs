@@ -2,6 +2,8 @@ using System.Text;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Simulation.Scale;
 

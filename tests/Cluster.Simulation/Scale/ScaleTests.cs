@@ -1,5 +1,6 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Resharding.Planning;
 using Cluster.Simulation.World;
 using Xunit;
 using Xunit.Abstractions;

@@ -4,7 +4,7 @@ using Cluster.Simulation.World;
 namespace Cluster.Simulation.Scale;
 
 /// <summary>Replaces the actor around a <see cref="ShardHost"/>. No fault is injected, so any error that it logs fails the run.</summary>
-internal sealed class ShardModel : SimulationEvent, IShardMailbox, IShardJournal
+internal sealed class ShardModel : SimulationEvent, IShardMailbox, IShardLogger
 {
     private const long TurnMicros = 5;
 
@@ -48,7 +48,7 @@ internal sealed class ShardModel : SimulationEvent, IShardMailbox, IShardJournal
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
     {
         if (level == Akka.Event.LogLevel.ErrorLevel)
-            _world.Fail($"{this}: {ShardJournal.TextOf(template, fields)}", cause);
+            _world.Fail($"{this}: {ShardLogger.TextOf(template, fields)}", cause);
     }
 
     public override string ToString() => $"shard {ShardId.TextOf(Local.Shard)} on {_node.Entry.Name}";

@@ -3,8 +3,11 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Simulation.Scale;
 

@@ -7,7 +7,7 @@ using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Slots;
 using Cluster.TestSupport;
 using Xunit;

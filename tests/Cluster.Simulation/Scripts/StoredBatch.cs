@@ -2,6 +2,7 @@ using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 
 namespace Cluster.Simulation.Scripts;
 

@@ -1,9 +1,14 @@
 using System.Reflection;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Followers;
+using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Reads;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Simulation.World;
 

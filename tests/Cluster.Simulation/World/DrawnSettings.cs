@@ -1,6 +1,10 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Strings;
+using Cluster.Replication;
+using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Slots;

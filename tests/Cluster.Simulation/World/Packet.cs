@@ -1,8 +1,8 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Host.Parking;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;

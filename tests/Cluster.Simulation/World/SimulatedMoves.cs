@@ -1,5 +1,5 @@
-using Cluster.Actors.Moves;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;

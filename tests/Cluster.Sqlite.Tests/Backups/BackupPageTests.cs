@@ -1,3 +1,5 @@
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;

@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Compaction;
 using Cluster.Storage.Sqlite;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;

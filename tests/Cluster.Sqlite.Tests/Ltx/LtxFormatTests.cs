@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;

@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Restore;
 using Cluster.Storage.Archive.Age;
 using Xunit;
 

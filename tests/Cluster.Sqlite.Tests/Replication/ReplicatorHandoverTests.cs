@@ -1,4 +1,5 @@
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Replication;
 using Cluster.Storage.Tests.Archive;
 using Xunit;
 

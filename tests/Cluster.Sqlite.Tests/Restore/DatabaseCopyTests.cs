@@ -1,4 +1,5 @@
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Restore;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;

@@ -1,5 +1,8 @@
 using System.Threading.Channels;
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Restore;
+using Cluster.Storage.Platform;
 using Cluster.Storage.Sqlite;
 using Xunit;
 
@@ -182,7 +185,7 @@ public sealed class ReplicaFollowerTests : IDisposable
 
     private void AssertCopyAt(ulong id)
     {
-        using var copy = Platform.Files.OpenHandle(_replica.Output, FileMode.Open, FileAccess.Read);
+        using var copy = CurrentPlatform.Files.OpenHandle(_replica.Output, FileMode.Open, FileAccess.Read);
         var (expected, actual) = (Fixtures.Database("ltx-v3-block", new TxId(id)), new byte[RandomAccess.GetLength(copy)]);
         RandomAccess.Read(copy, actual, 0);
         actual.AsSpan(24, 4).CopyTo(expected.AsSpan(24));

@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;
 using Xunit;

@@ -1,4 +1,6 @@
 using System.Formats.Tar;
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;

@@ -1,3 +1,5 @@
+using Cluster.ObjectStores.Age;
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;

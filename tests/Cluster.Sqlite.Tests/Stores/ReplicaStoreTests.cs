@@ -1,3 +1,5 @@
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;

@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;
 using Xunit;
 

@@ -1,5 +1,5 @@
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive;

@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Log;

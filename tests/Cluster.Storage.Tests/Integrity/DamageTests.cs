@@ -1,7 +1,9 @@
 using System.Text;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Checks;
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport;

@@ -1,5 +1,7 @@
 using System.Text;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;

@@ -1,5 +1,6 @@
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Archive.Upload;

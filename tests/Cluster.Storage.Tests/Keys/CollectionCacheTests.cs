@@ -1,5 +1,6 @@
 using System.Buffers;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.TestSupport;
 using Xunit;

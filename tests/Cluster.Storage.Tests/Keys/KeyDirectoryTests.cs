@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys;

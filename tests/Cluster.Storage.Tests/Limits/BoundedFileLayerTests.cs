@@ -10,7 +10,7 @@ public sealed class BoundedFileLayerTests : IDisposable
     private const int Limit = 4;
 
     private readonly string _folder = Directory.CreateTempSubdirectory().FullName;
-    private readonly BoundedFileLayer _layer = new(Platform.Files, Limit);
+    private readonly BoundedFileLayer _layer = new(CurrentPlatform.Files, Limit);
     private readonly List<IDataFile> _files = [];
 
     public void Dispose()

@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform.Linux;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;

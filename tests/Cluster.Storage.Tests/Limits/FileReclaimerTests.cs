@@ -1,6 +1,7 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;

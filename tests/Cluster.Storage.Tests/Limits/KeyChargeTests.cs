@@ -1,3 +1,4 @@
+using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Limits;

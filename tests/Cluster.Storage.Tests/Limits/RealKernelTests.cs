@@ -145,7 +145,7 @@ public sealed class RealKernelTests
             Assert.Equal(0, guard.ReserveHeld);
 
         // Verification still works.
-        var found = LogVerifier.Verify(Platform.Files, Path.Combine(disk.Folder, "shard-0000"));
+        var found = LogVerifier.Verify(CurrentPlatform.Files, Path.Combine(disk.Folder, "shard-0000"));
         Assert.Equal((true, new Lsn(50)), (found.Opens, found.Last));
 
         disk.MakeWritable();
@@ -181,7 +181,7 @@ public sealed class RealKernelTests
     [Fact]
     public void An_overlong_path_is_not_mistaken_for_a_missing_file()
     {
-        var files = Platform.Files;
+        var files = CurrentPlatform.Files;
         var path = "/tmp/" + new string('x', 300) + "/node.state";
         Assert.Equal(StorageFailure.BadPath, Assert.Throws<StorageFailedException>(() => files.FileExists(path)).Failure);
         Assert.Equal(
@@ -199,7 +199,7 @@ public sealed class RealKernelTests
     public void An_unreadable_device_gives_a_typed_error()
     {
         // Nothing is mapped at the start of a process's memory: the kernel answers EIO.
-        using var file = Platform.Files.Open("/proc/self/mem", FileOpening.Read);
+        using var file = CurrentPlatform.Files.Open("/proc/self/mem", FileOpening.Read);
         var error = Assert.Throws<StorageFailedException>(() => file.Read(0, new byte[16]));
         Assert.Equal((StorageFailure.Io, 5, "read"), (error.Failure, error.Errno, error.Operation));
         Assert.False(error.IsTransient);

@@ -254,7 +254,7 @@ public sealed class FullDiskTests
     {
         if (!File.Exists("/dev/full"))
             return;
-        using var file = Platform.Files.Open("/dev/full", FileOpening.Write);
+        using var file = CurrentPlatform.Files.Open("/dev/full", FileOpening.Write);
         var error = Assert.Throws<StorageFailedException>(() => file.Write(0, "x"u8));
         Assert.Equal((StorageFailure.NoSpace, 28, "/dev/full"), (error.Failure, error.Errno, error.Path));
     }

@@ -242,7 +242,7 @@ public sealed class LogCountTests
     /// <summary>The real files; reads of segments are counted.</summary>
     private sealed class ReadCounts(string folder) : IFileLayer
     {
-        private readonly ISystemFiles _files = Platform.Files;
+        private readonly ISystemFiles _files = CurrentPlatform.Files;
 
         public int Reads { get; set; }
 

@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 

@@ -10,12 +10,12 @@ public sealed class PlatformChoiceTests
     [InlineData("linux", true, false)]
     [InlineData("Portable ", true, true)]
     public void The_system_chooses_the_form_unless_the_variable_does(string? value, bool hasLinuxForm, bool isPortable) =>
-        Assert.Equal(isPortable, Platform.ChoosesPortable(value, hasLinuxForm));
+        Assert.Equal(isPortable, CurrentPlatform.ChoosesPortable(value, hasLinuxForm));
 
     [Theory]
     [InlineData("windows", true)]
     [InlineData("linux", false)]
     public void A_form_that_the_system_lacks_is_refused(string value, bool hasLinuxForm) => Assert.StartsWith(
         $"CLUSTER_PLATFORM is '{value}'; expected",
-        Assert.Throws<PlatformNotSupportedException>(() => Platform.ChoosesPortable(value, hasLinuxForm)).Message);
+        Assert.Throws<PlatformNotSupportedException>(() => CurrentPlatform.ChoosesPortable(value, hasLinuxForm)).Message);
 }

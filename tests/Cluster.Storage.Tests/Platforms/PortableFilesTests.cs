@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform.Portable;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -57,12 +58,12 @@ public sealed class PortableFilesTests : IDisposable
         Create("a").Dispose();
         using var first = _files.OpenHandle(At("a"), FileMode.OpenOrCreate);
         Assert.True(_files.TryLock(first, "a"));
-        using var second = Platform.Files.OpenHandle(At("a"), FileMode.OpenOrCreate);
+        using var second = CurrentPlatform.Files.OpenHandle(At("a"), FileMode.OpenOrCreate);
         using var reader = _files.Open(At("a"), FileOpening.Read);
         Assert.Equal("a", Content(reader));
-        Assert.False(Platform.Files.TryLock(second, "a", shared: true));
+        Assert.False(CurrentPlatform.Files.TryLock(second, "a", shared: true));
         _files.Unlock(first);
-        Assert.True(Platform.Files.TryLock(second, "a", shared: true));
+        Assert.True(CurrentPlatform.Files.TryLock(second, "a", shared: true));
         Assert.False(_files.TryLock(first, "a"));
         Assert.True(_files.TryLock(first, "a", shared: true));
     }

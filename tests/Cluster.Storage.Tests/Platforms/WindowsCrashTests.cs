@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform.Portable;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.Storage.Tests.Log;

@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.Repair;
 using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform.Linux;
 using Cluster.Storage.State;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
@@ -66,7 +67,7 @@ public sealed partial class DataFolderTests : IDisposable
     {
         const UnixFileMode Shared = ReadWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute;
         File.SetUnixFileMode(_root, Shared);
-        var files = Platform.Files;
+        var files = CurrentPlatform.Files;
         using var existing = DataFolderLock.Acquire(_root);
         using var created = DataFolderLock.Acquire(Path.Combine(_root, "data/node"));
         files.CreateFolder(Path.Combine(_root, "other/shard"));
@@ -85,7 +86,7 @@ public sealed partial class DataFolderTests : IDisposable
     {
         var path = Path.Combine(_root, "file");
         File.WriteAllText(path, "");
-        Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => Platform.Files.SyncFolder(path)).Errno);
+        Assert.Equal(Libc.ENOTDIR, Assert.Throws<StorageFailedException>(() => CurrentPlatform.Files.SyncFolder(path)).Errno);
     }
 
     [LibraryImport("libc", EntryPoint = "dup")]

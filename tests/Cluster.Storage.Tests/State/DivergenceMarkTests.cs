@@ -11,7 +11,7 @@ public sealed class DivergenceMarkTests
     [Fact]
     public void A_mark_of_version_1_is_read() =>
         Assert.Equal(
-            Mark, DivergenceMark.Read(Platform.Files, Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
+            Mark, DivergenceMark.Read(CurrentPlatform.Files, Path.Combine(AppContext.BaseDirectory, "fixtures", "divergence-mark-v1")));
 
     [Fact]
     public void A_written_mark_is_read_back()
@@ -19,7 +19,7 @@ public sealed class DivergenceMarkTests
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try
         {
-            var files = Platform.Files;
+            var files = CurrentPlatform.Files;
             Assert.Null(DivergenceMark.Read(files, folder));
             Mark.Write(files, folder);
             Assert.Equal(Mark, DivergenceMark.Read(files, folder));
@@ -36,7 +36,7 @@ public sealed class DivergenceMarkTests
         string folder = Directory.CreateTempSubdirectory("divergence-").FullName;
         try
         {
-            var files = Platform.Files;
+            var files = CurrentPlatform.Files;
             Mark.Write(files, folder);
             string path = Path.Combine(folder, DivergenceMark.FileName);
             byte[] whole = File.ReadAllBytes(path);

@@ -1,3 +1,4 @@
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Threading;

@@ -1,4 +1,5 @@
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Threading;

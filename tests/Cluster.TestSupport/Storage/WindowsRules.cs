@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Cluster.Storage.Files;
+using Cluster.Storage.Platform;
+using Cluster.Storage.Platform.Portable;
 
 namespace Cluster.TestSupport.Storage;
 

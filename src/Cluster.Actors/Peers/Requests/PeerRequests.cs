@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Cluster.Actors.Peers;
+namespace Cluster.Actors.Peers.Requests;
 
 /// <summary>
 /// The open <see cref="RequestStream"/>s to and from one node. Thread-safe.

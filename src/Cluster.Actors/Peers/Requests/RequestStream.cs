@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 
-namespace Cluster.Actors.Peers;
+namespace Cluster.Actors.Peers.Requests;
 
 /// <summary>
 /// The bytes of one request to another node and of its reply, inside their link. It takes one reader and one writer at a time.

@@ -1,7 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
 
-namespace Cluster.Actors.Peers;
+namespace Cluster.Actors.Peers.Requests;
 
 /// <summary>On the wire: append only.</summary>
 internal enum PieceKind : byte

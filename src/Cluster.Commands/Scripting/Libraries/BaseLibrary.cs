@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>The basic functions of Lua 5.1 that differ from those of 5.4, and what sandbox.lua needs from its host.</summary>
 internal static class BaseLibrary

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`bit`: operations on signed 32-bit integers.</summary>
 internal static class BitLibrary

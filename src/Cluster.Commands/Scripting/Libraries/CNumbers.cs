@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Casts of doubles to integers, with the results that Redis has on x64.</summary>
 internal static class CNumbers

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`redis.register_function`, which a library calls while it loads.</summary>
 internal sealed class FunctionRegistration

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Reads JSON as cjson does: strings may hold any bytes, and numbers may be hexadecimal, infinite or NaN.</summary>
 internal ref struct JsonDecoder(LuaStack lua, JsonOptions options, ReadOnlySpan<byte> json)

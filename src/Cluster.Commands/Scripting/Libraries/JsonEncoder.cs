@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Appends the value on the top of the stack to the buffer, as JSON. Bytes above 127 pass unchanged.</summary>
 internal readonly struct JsonEncoder(LuaStack lua, JsonOptions options, PairSorter sorter)

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`cjson` and its options. An option lasts for one run, because the next run may be on another node.</summary>
 internal sealed class JsonLibrary(PairSorter sorter)

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Lua 5.1's `math`. Its random numbers are those of lrand48, so a seed gives the same sequence as in Redis.</summary>
 internal sealed class MathLibrary(Func<Random> seeds)

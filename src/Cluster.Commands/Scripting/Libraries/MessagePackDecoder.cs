@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Pushes packed values one after the other.</summary>
 internal ref struct MessagePackDecoder(LuaStack lua, ReadOnlySpan<byte> packed)

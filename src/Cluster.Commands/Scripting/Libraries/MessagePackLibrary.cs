@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`cmsgpack`. As in Redis it knows neither the binary nor the extension types; a string may hold any bytes.</summary>
 internal sealed class MessagePackLibrary(PairSorter sorter)

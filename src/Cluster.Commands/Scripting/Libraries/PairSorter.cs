@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>
 /// Sorts the encoded pairs of a table by their bytes. Lua 5.4 orders a table differently in each state, but scripts rely on equal tables

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>The functions of `string` that take a pattern.</summary>
 internal static class PatternLibrary

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Matches a Lua pattern by backtracking. Unlike the native matcher it counts its work, so it can be interrupted.</summary>
 internal ref struct PatternMatcher(LuaStack lua, ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern)

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`redis`: how a script calls commands, and the state of one run that goes with it.</summary>
 internal sealed class RedisLibrary

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Lua 5.1's `string` without its patterns. Unlike that of 5.4, it accepts fractions where it needs integers.</summary>
 internal static class StringLibrary

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>`struct`: converts between values and the bytes of C structs.</summary>
 internal static class StructLibrary

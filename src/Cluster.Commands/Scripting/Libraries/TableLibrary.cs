@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Libraries;
 
 /// <summary>Lua 5.1's `table`, which ignores metamethods and accepts positions outside the array. `sort` is in sandbox.lua.</summary>
 internal static class TableLibrary

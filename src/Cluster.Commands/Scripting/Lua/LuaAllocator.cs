@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// The memory of one Lua state. Each run makes a dozen small tables and strings, and the collector frees them in bursts, for which the C

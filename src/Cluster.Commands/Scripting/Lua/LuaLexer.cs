@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 internal enum TokenKind
 {

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// The C API of the Lua 5.4 library in the KeraLua package. That package's own wrapper allocates for every string.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>Numbers as Lua 5.1 reads and writes them: all are doubles, read as by strtod and written with 14 digits.</summary>
 internal static class LuaNumbers

@@ -2,9 +2,10 @@ using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using static Cluster.Commands.Scripting.LuaNative;
+using Cluster.Storage.Memory;
+using static Cluster.Commands.Scripting.Lua.LuaNative;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// A native Lua state with its limits, and the boundary between it and managed code. One thread uses it at a time.

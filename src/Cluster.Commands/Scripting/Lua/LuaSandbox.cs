@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>Sets up a Lua state for scripts with sandbox.lua, and compiles scripts into it.</summary>
 internal static class LuaSandbox

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 // Arguments of library functions, with the conversions and errors of Lua 5.1.
 internal readonly partial struct LuaStack

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using static Cluster.Commands.Scripting.LuaNative;
+using static Cluster.Commands.Scripting.Lua.LuaNative;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// The stack of the running Lua function. Indexes start at 1; negative ones count from the top. Tables are accessed without their

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 // The grammar of Lua 5.1, by recursive descent.
 internal sealed partial class LuaTranslator

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// Turns Lua 5.1 source into Lua 5.4 source with the same meaning and the same line numbers (docs/decisions/0003-lua.md).

@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>The values are those of Lua's C API.</summary>
 internal enum LuaType

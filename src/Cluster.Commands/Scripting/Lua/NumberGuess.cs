@@ -1,4 +1,4 @@
-namespace Cluster.Commands.Scripting;
+namespace Cluster.Commands.Scripting.Lua;
 
 /// <summary>
 /// The guess that a name or an expression is always a number. It holds until the source refutes it, or one that it rests on.

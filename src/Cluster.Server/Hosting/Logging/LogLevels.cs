@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Logging;
 
 /// <summary>The names of log levels, in Akka's and in Litestream's settings.</summary>
 internal static class LogLevels

@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Logging;
 
 /// <summary>Writes storage events to the node's log.</summary>
 internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvents

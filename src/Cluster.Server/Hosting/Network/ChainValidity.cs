@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>The time in which every certificate of a chain is valid, in UTC.</summary>
 /// <param name="EndingAuthority">The subject of the authority that expires first; null if none expires before the node's own.</param>

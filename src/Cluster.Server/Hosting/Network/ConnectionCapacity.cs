@@ -1,4 +1,4 @@
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>The connection limits of both ports, chosen to leave file descriptors for storage and peers.</summary>
 internal readonly record struct ConnectionCapacity(int Clients, int Http)

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.Net;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Connections;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>
 /// Limits the open sockets of one port. A connection above the limit is closed before the next one is accepted, so a burst cannot use up

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>Where Kestrel gets its connections: from the HTTP port, and from the links to other nodes.</summary>
 internal sealed class HttpTransports(ConnectionGate gate, ILoggerFactory logs) : IConnectionListenerFactory

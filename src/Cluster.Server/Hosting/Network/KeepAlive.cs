@@ -1,8 +1,9 @@
 using System.Net.Sockets;
+using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>TCP keepalive, which ends the connection of a client that has vanished without closing it.</summary>
 internal static class KeepAlive
@@ -31,7 +32,7 @@ internal static class KeepAlive
         {
             // The connection has ended already.
         }
-        catch (SocketException) when (Platform.IsPortable)
+        catch (SocketException) when (CurrentPlatform.IsPortable)
         {
             // Wine keeps its own times, and macOS refuses options after a reset. Neither may keep a client from being served.
         }

@@ -2,9 +2,10 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Threading.Channels;
 using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Requests;
 using Microsoft.AspNetCore.Connections;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>
 /// Hands the requests that other nodes send over their links to Kestrel, so that they share routes and limits with those of clients.

@@ -3,9 +3,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Node.Resp;
-using Cluster.Node.Resp.Sentinels;
+using Cluster.Server.Hosting.Network.Loops;
+using Cluster.Server.Http;
+using Cluster.Server.Redis;
+using Cluster.Server.Redis.Sentinels;
+using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -14,7 +16,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Endpoint = Cluster.Node.Configuration.Endpoint;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>The ports for clients and operators.</summary>
 internal sealed class Listeners : IAsyncDisposable
@@ -141,7 +143,7 @@ internal sealed class Listeners : IAsyncDisposable
     {
         // The Sentinel port takes as many clients as the port for data.
         int ports = settings.SentinelPort > 0 ? 2 : 1;
-        long descriptors = Platform.DescriptorsMax / ports;
+        long descriptors = CurrentPlatform.DescriptorsMax / ports;
         var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
         int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);
         resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = clients })

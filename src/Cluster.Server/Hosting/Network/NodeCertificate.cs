@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
-using Cluster.Storage;
+using Cluster.Storage.Threading;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>
 /// The node's TLS certificate, reloaded when its files change. An unreadable or invalid one is logged, and the previous one

@@ -6,7 +6,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>
 /// Chooses the certificate of remoting: the one that Akka's section <c>ssl</c> names, or else that of <c>cluster.tls</c>.

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
+using Cluster.Storage.Platform;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network;
 
 /// <summary>The connections over which a node uploads to a bucket.</summary>
 internal static class UploadSockets
@@ -16,7 +17,7 @@ internal static class UploadSockets
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            Platform.LimitUnsent(socket, UnsentBytesMax);
+            CurrentPlatform.LimitUnsent(socket, UnsentBytesMax);
             await socket.ConnectAsync(context.DnsEndPoint, cancellation).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }

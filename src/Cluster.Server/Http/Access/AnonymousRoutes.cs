@@ -1,4 +1,4 @@
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>
 /// What release 0.2.0 let a caller without credentials change, although clients needed a password. Configurations rely on that.

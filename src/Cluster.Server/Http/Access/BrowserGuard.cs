@@ -2,7 +2,7 @@ using System.Net;
 using Cluster.Node.Configuration;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>
 /// Keeps foreign web pages from using an operator's browser against the node, by cross-site requests or by DNS rebinding.

@@ -1,9 +1,8 @@
 using System.Text;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>Who sends an HTTP request. Its rights follow the present rules of its user.</summary>
 /// <param name="User">

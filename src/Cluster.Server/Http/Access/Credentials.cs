@@ -2,10 +2,10 @@ using System.Buffers;
 using System.Net;
 using System.Text;
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>Finds the caller that a password, the shared secret or a session stands for. It asks no other node.</summary>
 internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool usersNeedGrants)

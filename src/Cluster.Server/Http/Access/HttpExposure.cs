@@ -1,8 +1,8 @@
 using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>Compares what the HTTP port and the client port demand.</summary>
 internal static class HttpExposure

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>An ACL rule that gives a right on the HTTP port, such as `http:view` or `bucket:orders-*`.</summary>
 /// <param name="Pattern">The names for which it holds, with one character per byte. Empty for a right without names.</param>

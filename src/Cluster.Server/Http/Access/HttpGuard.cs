@@ -1,12 +1,11 @@
 using System.Net.Http.Headers;
-using Cluster.Actors.Peers;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
 using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>Lets a request run only while its caller has the right that its route names.</summary>
 internal sealed class HttpGuard

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>
 /// The sign-ins at this node, so that a page keeps a token and no password. A token is no cookie: a browser would send that along with the

@@ -1,4 +1,4 @@
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <summary>What a route needs of its caller (docs/operations/users.md).</summary>
 internal enum Right

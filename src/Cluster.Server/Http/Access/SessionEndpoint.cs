@@ -1,11 +1,10 @@
 using System.Text;
 using System.Text.Json;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <param name="User">Without one, the password is that of `default`, or the shared secret.</param>
 internal sealed record SignInRequest(string Password, string? User = null);

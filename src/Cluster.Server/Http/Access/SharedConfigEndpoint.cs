@@ -1,8 +1,7 @@
-using Cluster.Node.Hosting;
-using Cluster.Node.Resp;
+using Cluster.Server.Hosting;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Access;
 
 /// <param name="Epoch">The users and settings of this topology, or of a later one, are in force on the node.</param>
 internal sealed record SharedConfigState(bool IsShared, long Epoch);

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using Cluster.Actors.Archive;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>The /api/archive document.</summary>
 /// <param name="ShardCount">Without the meta shard.</param>

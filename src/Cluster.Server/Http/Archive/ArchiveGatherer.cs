@@ -1,10 +1,7 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>Sends archive status and snapshot requests to all nodes, because each archives only the shards it leads.</summary>
 internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)

@@ -3,7 +3,7 @@ using System.Text;
 using Cluster.Actors.Archive;
 using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>A node's archive status in INFO format: one line per field and per shard.</summary>
 internal static class ArchiveText

@@ -1,9 +1,9 @@
-using Cluster.Actors.Archive;
+using Cluster.Shards.Resharding;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>What `archive find` and the console share of a search in the archive.</summary>
 internal static class ChangeSearch

@@ -1,8 +1,7 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Storage;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 // A small collection is one RESTORE. A large one is built in parts under a temporary name, and then renamed. So it appears whole or not
 // at all. The temporary key expires if the restore is interrupted.

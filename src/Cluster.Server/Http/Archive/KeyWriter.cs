@@ -1,7 +1,6 @@
 using Cluster.Node.CommandLine;
-using Cluster.Node.Resp;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>A blocking connection that has selected the database of the keys.</summary>
 internal sealed record KeyConnection(Action<IEnumerable<byte[]>> Write, Func<string> ReadLine);

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 // For HTTP and the command line. Times are µs since 1970. Shard −1 is the meta shard.
 

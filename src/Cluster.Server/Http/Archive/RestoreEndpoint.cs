@@ -1,6 +1,5 @@
 using System.Globalization;
 using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Archive;
 using Cluster.Node.Configuration;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
@@ -8,7 +7,7 @@ using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>
 /// <c>GET /api/archive/points</c> lists the restore points.

@@ -1,9 +1,9 @@
 using System.Globalization;
-using Cluster.Actors.Shards;
+using Cluster.Node.CommandLine;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 
-namespace Cluster.Node.CommandLine.Archive;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>Parses a restore target from command-line options or URL parameters.</summary>
 internal static class RestoreRequestText

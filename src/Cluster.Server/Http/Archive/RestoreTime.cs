@@ -1,6 +1,7 @@
 using System.Globalization;
+using Cluster.Node.CommandLine;
 
-namespace Cluster.Node.CommandLine.Archive;
+namespace Cluster.Server.Http.Archive;
 
 /// <summary>Parses times with microsecond precision.</summary>
 internal static class RestoreTime

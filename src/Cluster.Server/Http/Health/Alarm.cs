@@ -1,4 +1,4 @@
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>The names appear in the API and in metrics, so none may change. docs/operations/alarms.md lists them.</summary>
 internal enum AlarmKind

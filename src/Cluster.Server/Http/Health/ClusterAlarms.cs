@@ -1,7 +1,7 @@
-using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
+using Cluster.Commands.Placement;
+using Cluster.Server.Hosting;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>The alarms that follow from the verdict. The state chooses each remedy. Pure.</summary>
 internal static class ClusterAlarms

@@ -1,9 +1,8 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
+using Cluster.Commands.Placement;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 internal enum HealthState
 {

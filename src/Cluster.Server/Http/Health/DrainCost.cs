@@ -1,6 +1,4 @@
-using Cluster.Actors.Topology;
-
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>What a drain would do: the document of GET /api/drain.</summary>
 /// <param name="Replicas">Of data shards on that node.</param>

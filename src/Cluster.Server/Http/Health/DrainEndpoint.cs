@@ -1,10 +1,10 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Node.Http;
+using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Shards.Topology;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>/api/drain: the cost of a drain, and the order.</summary>
 internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, CommandEndpoint commands)

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <param name="Unheard">The nodes that it does not hear.</param>
 /// <param name="IsBehindCut">It is not reached from here, but other nodes hear it.</param>

@@ -1,6 +1,7 @@
-using Cluster.Node.Resp;
+using Cluster.Node.Http;
+using Cluster.Server.Http.Metrics;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>The verdict and the alarms, as this node sees them.</summary>
 internal static class HealthMetrics

@@ -1,10 +1,9 @@
 using Cluster.Actors;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Commands.Placement;
+using Cluster.Server.Redis.Diagnostics;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>What one node answers about itself.</summary>
 /// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>

@@ -1,10 +1,9 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Node.Hosting;
-using Cluster.Node.Resp;
+using Cluster.Node.Http;
+using Cluster.Server.Hosting;
 using Cluster.Storage.Slots;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>The alarms that only this node can know of.</summary>
 internal static class NodeAlarms

@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
-
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>What a reader has not applied yet, as the shards' leaders see it.</summary>
 /// <param name="Records">In all shards.</param>

@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
-
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Health;
 
 /// <summary>One short line for all shards that share a problem; null without shards.</summary>
 internal static class ShardList

@@ -1,4 +1,7 @@
-namespace Cluster.Node.Http;
+using Cluster.Commands.Journals;
+using Cluster.Server.Http.ConsoleRoutes;
+
+namespace Cluster.Server.Http.Journals;
 
 internal sealed record JournalsDocument(JournalsDocument.JournalRow[] Journals)
 {

@@ -1,10 +1,11 @@
 using System.Text;
-using Cluster.Node.Resp;
+using Cluster.Commands.Journals;
+using Cluster.Server.Http.ConsoleRoutes;
 using Microsoft.AspNetCore.Http;
-using static Cluster.Node.Http.ConsoleRequest;
-using static Cluster.Node.Http.HttpRoute;
+using static Cluster.Server.Http.ConsoleRoutes.ConsoleRequest;
+using static Cluster.Server.Http.Serving.HttpRoute;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Journals;
 
 /// <summary>Lists, shows and drops the journals of Akka.Persistence, for one request of the console or the command line.</summary>
 internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client)

@@ -1,7 +1,7 @@
 using Cluster.Actors.Archive;
 using Cluster.Storage.Archive.Upload;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>Archiver metrics. Only shards that this node leads have samples.</summary>
 internal static class ArchiveMetrics

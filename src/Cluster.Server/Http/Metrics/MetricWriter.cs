@@ -1,7 +1,7 @@
 using System.Globalization;
 using Cluster.Storage;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 internal enum MetricKind
 {

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Host.Status;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>
 /// Offers a node's metrics as observable instruments, so they cost nothing until a listener collects them. .NET has no observable

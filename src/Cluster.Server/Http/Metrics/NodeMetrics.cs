@@ -1,9 +1,9 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Node.Http;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Redis;
 using Cluster.Storage.Files;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>A node's metrics, collected for each scrape and for the listeners of its meter.</summary>
 internal static class NodeMetrics

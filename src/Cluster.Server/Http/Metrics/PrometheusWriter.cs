@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>
 /// Writes the Prometheus text format 0.0.4. Each metric has one help and type header, then samples with at most two labels.

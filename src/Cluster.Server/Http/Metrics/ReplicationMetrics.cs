@@ -1,9 +1,6 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>
 /// Metrics of replicas, shard events and peer links. Only a shard's leader reports its replicas, so aggregates count each once.

@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
-
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>Partial and full resync figures for /metrics.</summary>
 internal static class ResyncMetrics

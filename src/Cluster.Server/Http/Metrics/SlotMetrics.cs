@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Metrics;
 
 /// <summary>Replication slot metrics. Only a shard's leader reports them, so each slot counts once.</summary>
 internal static class SlotMetrics

@@ -1,4 +1,4 @@
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.OpenApi;
 
 /// <summary>A parameter of a request, or a field of a JSON object that has no record.</summary>
 /// <param name="Type">A type of JSON Schema, or null for any value.</param>

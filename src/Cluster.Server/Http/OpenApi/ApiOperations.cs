@@ -1,8 +1,11 @@
-using Cluster.Node.SqliteCluster;
-using static Cluster.Node.Http.ApiBody;
-using static Cluster.Node.Http.ApiField;
+using Cluster.Server.Http.Archive;
+using Cluster.Server.Http.Slots;
+using Cluster.Server.Http.Status;
+using Cluster.Server.Sqlite;
+using static Cluster.Server.Http.OpenApi.ApiBody;
+using static Cluster.Server.Http.OpenApi.ApiField;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.OpenApi;
 
 /// <summary>Describes the rows of <see cref="NodeApi"/>. It stands apart, so that a start does not load the replies' types.</summary>
 internal static class ApiOperations

@@ -1,8 +1,9 @@
 using Cluster.Buckets;
-using static Cluster.Node.Http.ApiBody;
-using static Cluster.Node.Http.ApiField;
+using Cluster.Buckets.Commands;
+using static Cluster.Server.Http.OpenApi.ApiBody;
+using static Cluster.Server.Http.OpenApi.ApiField;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.OpenApi;
 
 /// <summary>Describes the rows below /api/buckets. Their arguments and replies are BSON documents, not records.</summary>
 internal static class BucketOperations

@@ -1,7 +1,11 @@
-using static Cluster.Node.Http.ApiBody;
-using static Cluster.Node.Http.ApiField;
+using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Journals;
+using Cluster.Server.Http.Overview;
+using static Cluster.Server.Http.OpenApi.ApiBody;
+using static Cluster.Server.Http.OpenApi.ApiField;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.OpenApi;
 
 /// <summary>Describes the rows of <see cref="ConsoleApi"/>.</summary>
 internal static class ConsoleOperations

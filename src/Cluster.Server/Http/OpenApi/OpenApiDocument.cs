@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Schema;
 using Microsoft.AspNetCore.Routing.Patterns;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.OpenApi;
 
 /// <summary>Makes an OpenAPI 3.1 document. Paths, methods and rights come from the route table, and schemas from the records.</summary>
 internal sealed class OpenApiDocument

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Http.Health;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Overview;
 
 /// <param name="Kind">lost, node, leader or move.</param>
 internal sealed record ClusterEvent(DateTime Time, string Kind, string Text);

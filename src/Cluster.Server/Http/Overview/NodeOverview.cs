@@ -1,4 +1,6 @@
-namespace Cluster.Node.Http;
+using Cluster.Server.Http.Health;
+
+namespace Cluster.Server.Http.Overview;
 
 /// <summary>What one node contributes to the overview.</summary>
 internal sealed record NodeOverview(

@@ -1,8 +1,7 @@
 using System.Diagnostics;
-using Cluster.Actors.Shards;
-using Cluster.Node.Resp;
+using Cluster.Server.Http.Health;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Overview;
 
 /// <summary>
 /// Keeps a node's recent load and events in memory, so that a console shows the past as soon as it opens. It reads published counters

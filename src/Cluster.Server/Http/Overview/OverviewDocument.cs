@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Status;
+using Cluster.Shards.Resharding.Planning;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Overview;
 
 /// <summary>The /api/overview document, which the console and `cluster top` show.</summary>
 /// <param name="Node">The one that has answered.</param>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Serving;
 
 internal sealed record ApiError(string Error);
 

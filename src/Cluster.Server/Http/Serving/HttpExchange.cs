@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Serving;
 
 /// <summary>The parameters of a request, and replies that are sent whole.</summary>
 internal static class HttpExchange

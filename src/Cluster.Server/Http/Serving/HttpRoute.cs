@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Serving;
 
 /// <summary>One operation of an HTTP API. Guards decide by the row that will run, never by the text of a path.</summary>
 /// <param name="Methods">None: those for which the pattern has no other row.</param>

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Serving;
 
 /// <summary>ASP.NET Core's endpoint routing over a table of routes.</summary>
 internal static class HttpRouter

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Serving;
 
 /// <summary>
 /// Kestrel for a node or a replicator. It has no host, so it reads no configuration, URLs or logging filters of an application around it,

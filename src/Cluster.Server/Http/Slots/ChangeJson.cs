@@ -3,9 +3,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Storage;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Slots;
 
 /// <summary>A change as one line of JSON (docs/operations/slots.md). Fields may be added but never changed.</summary>
 internal static class ChangeJson

@@ -1,12 +1,11 @@
 using System.Buffers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Commands;
-using Cluster.Node.Resp;
+using Cluster.Commands.Keys;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Slots;
 
 /// <summary>
 /// GET /api/changes/SLOT?shard=N streams committed changes from the slot's position, one JSON object per line. The consumer acknowledges by

@@ -1,9 +1,8 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Slots;
 
 /// <summary>The /api/slots document.</summary>
 internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)

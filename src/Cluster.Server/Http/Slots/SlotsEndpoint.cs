@@ -1,10 +1,9 @@
 using Cluster.Actors.Slots;
-using Cluster.Node.Resp;
 using Cluster.Storage.Archive.Upload;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Slots;
 
 /// <summary>
 /// Serves one request below /api/slots. A slot is changed on one shard (?shard=N) or all. The changes are idempotent, and any node forwards

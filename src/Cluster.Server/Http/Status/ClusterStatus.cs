@@ -1,7 +1,8 @@
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Resharding.Planning;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>The /api/status document. Fields may be added but never changed.</summary>
 /// <param name="Shards">Those that serve.</param>

@@ -1,8 +1,10 @@
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting;
+using Cluster.Server.Hosting.Network;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Metrics;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>The alarms and metrics of a node's disk, memory, clock and certificate.</summary>
 internal sealed class MachineMonitor(

@@ -1,13 +1,9 @@
 using System.Collections.Concurrent;
-using Cluster.Node.Hosting;
+using Cluster.Server.Hosting;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Status;
 
 namespace Cluster.Node.Http;
-
-/// <summary>A part of a node that has metrics of its own.</summary>
-internal interface IMonitored
-{
-    void WriteMetrics(MetricWriter to);
-}
 
 /// <summary>Whether the node is ready, and if not, why.</summary>
 public sealed class NodeHealth

@@ -1,9 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>
 /// The /replication document: this node's replica registry. It is complete for shards that this node leads. For others it has each

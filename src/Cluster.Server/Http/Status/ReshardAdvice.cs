@@ -1,6 +1,4 @@
-using Cluster.Actors.Topology;
-
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>What would help the shards (docs/operations/resharding.md#advice). A line is a finding, a colon, and the remedy.</summary>
 internal static class ReshardAdvice

@@ -1,8 +1,9 @@
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Node.Http;
+using Cluster.Server.Http.Health;
+using Cluster.Server.Http.Overview;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>Answers /api/status. It asks the other nodes for their alarms, so that an operator has to reach only one node.</summary>
 internal sealed class StatusGatherer(

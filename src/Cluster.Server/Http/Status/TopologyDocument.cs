@@ -1,9 +1,7 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Shards.Resharding.Planning;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>The /api/topology document. Nodes appear by name, or by id if not in the topology.</summary>
 internal sealed record TopologyDocument(

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Microsoft.AspNetCore.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Http.Status;
 
 /// <summary>
 /// Merges all nodes' views of the topology. A node has first-hand state only for its own replicas and the shards it leads, so each

@@ -2,7 +2,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 /// <summary>
 /// A CRC-32C for each small block of an extent, so that a point read verifies little more than it returns. They are made from verified

@@ -2,8 +2,9 @@ using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Cluster.Actors.Wire;
 using Cluster.Storage.Files;
+using Cluster.Storage.Integrity.Mending;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 /// <summary>
 /// Verified reads of any range of a segment or data file (docs/design/damage.md). Does not own the file. Any thread.

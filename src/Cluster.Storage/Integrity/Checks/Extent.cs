@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 internal enum ExtentKind : byte
 {

@@ -3,7 +3,7 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 /// <summary>The bytes of an extent, and which of them a checksum vouches for.</summary>
 internal sealed class ExtentImage

@@ -1,7 +1,7 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 /// <summary>The extents of a file, back to back from offset 0. The file's writer changes the table; any thread searches it.</summary>
 internal sealed class ExtentTable

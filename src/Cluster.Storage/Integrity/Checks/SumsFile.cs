@@ -2,7 +2,7 @@ using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Checks;
 
 /// <summary>
 /// The stored block checksums of a data file (docs/formats/data-file.md#block-checksums). They are read only for a section that was

@@ -2,7 +2,7 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Rebuilds damaged batches from copies of their records. The proof is the rolling digest, so the result has exactly the records that this

@@ -2,9 +2,11 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Repairs the folder of a replica that does not open, and gives other replicas what it has. So a shard comes back even if no replica

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>One replica's bytes of a record or key operation.</summary>
 /// <param name="IsVerified">A checksum vouches for them there. That only guides the choice: a repair has its own proof.</param>

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Picks one copy of each record or value of an extent, such that the extent's own checksum holds. Any copy may be damaged, so the

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Both sides of a repair of one replica's files (docs/design/damage.md). Any thread. The methods block, and throw an

@@ -2,9 +2,10 @@ using System.Buffers.Binary;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>Finds the extents of a file that no open store has described, and reads on past damage.</summary>
 internal static class FileSurvey

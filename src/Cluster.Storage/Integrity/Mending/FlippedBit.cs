@@ -3,7 +3,7 @@ using System.Numerics;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// A CRC names the place of a single flipped bit. Larger damage to n bits looks like one with a chance of n in 2^31, so a block that is

@@ -2,8 +2,9 @@ using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Guesses the index of a damaged section. No other replica has the same one, but each entry has three witnesses: what is left of it, the

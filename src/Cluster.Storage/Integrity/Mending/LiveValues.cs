@@ -1,7 +1,10 @@
 using System.Buffers;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>
 /// Saves the live values of a range whose exact bytes no replica has any more, because the others have merged its garbage away.

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>On the wire: append only.</summary>
 internal enum RepairQueryKind : byte

@@ -2,8 +2,9 @@ using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>Rebuilds a damaged section of a data file from copies of its operations. The proofs are the section's two checksums.</summary>
 internal static class SectionRebuild

@@ -1,8 +1,9 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>Repairs the files of an open store while it serves.</summary>
 internal sealed class StoreRepair : FileRepair

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Scrubbing;
 
 /// <summary>The pace and the counters of the scrub, which all shards of a node share. Any thread.</summary>
 /// <param name="interval">The pause between two passes over a shard.</param>

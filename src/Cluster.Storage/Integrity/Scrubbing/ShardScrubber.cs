@@ -5,7 +5,7 @@ using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Integrity;
+namespace Cluster.Storage.Integrity.Scrubbing;
 
 /// <summary>
 /// Reads all files of an open store, again and again, to find damage while the other replicas are still intact. It runs in small steps on

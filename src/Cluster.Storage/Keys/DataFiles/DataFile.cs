@@ -1,7 +1,7 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Keys.DataFiles;
 

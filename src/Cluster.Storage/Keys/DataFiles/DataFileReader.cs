@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;

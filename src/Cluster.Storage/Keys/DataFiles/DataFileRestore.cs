@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 

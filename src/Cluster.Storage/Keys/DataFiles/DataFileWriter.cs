@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 

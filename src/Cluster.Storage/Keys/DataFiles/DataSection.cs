@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
-using Cluster.Storage.Integrity;
 
 namespace Cluster.Storage.Keys.DataFiles;
 

@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Expiry;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>A committed key that has expired. The key's bytes are stored with its value.</summary>

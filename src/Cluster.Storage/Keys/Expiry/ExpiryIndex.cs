@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>
 /// Orders a shard's committed keys by expiry time: a B+ tree in unmanaged memory, about 13 bytes per expiring key. The directory also

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>
 /// A leaf of the expiry index in unmanaged memory: a header, the ascending times, then their hash bits. The capacity tracks the count, so

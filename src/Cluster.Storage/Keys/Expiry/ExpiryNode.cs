@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>An inner node of the expiry index in unmanaged memory. Entries below a child's bound belong to earlier children.</summary>
 [StructLayout(LayoutKind.Sequential)]

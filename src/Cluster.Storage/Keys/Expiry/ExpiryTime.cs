@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>
 /// An entry of the expiry index: the expiry time and the low 32 bits of the key's hash. Several keys may share a pair. The index then holds

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>
 /// While a move follows its source, only the source may expire a key: a later command may still extend it. Such a key is stored with a

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Storage.Keys;
 

@@ -1,5 +1,6 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Keys.Hints;
 

@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;

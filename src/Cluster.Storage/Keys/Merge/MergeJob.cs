@@ -1,4 +1,4 @@
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -1,5 +1,4 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -1,7 +1,7 @@
 using Cluster.Storage.Slots;
 using Cluster.Storage.Time;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Operations;
 
 /// <summary>Validates record payloads, before a received record is appended and again on replay.</summary>
 internal static class RecordRules

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>What a key's hash says about where its copy lies.</summary>
 /// <param name="Place">Chooses the ring.</param>

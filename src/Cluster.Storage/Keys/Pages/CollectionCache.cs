@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Keys;
 

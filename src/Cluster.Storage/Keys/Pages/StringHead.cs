@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>
 /// What the key of a large string holds (docs/formats/string.md). The string is its base, padded with zeros, with its patches laid over it.

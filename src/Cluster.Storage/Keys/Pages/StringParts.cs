@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>Bytes of a page from <paramref name="Offset"/> on, which belong at <paramref name="At"/> of the range that is read.</summary>
 internal readonly record struct StringPart(PageKey Page, int Offset, int At, int Length);

@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Usage;
+
+namespace Cluster.Storage.Keys.Pending;
 
 internal enum PendingKind : byte
 {

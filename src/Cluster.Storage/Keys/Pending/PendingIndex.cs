@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Keys.Lookup;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>
 /// Finds the newest pending entry of a key. A hash table chained through the entries themselves, one per key. Like the directory, it grows

@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using Cluster.Storage.Keys.Pending;
+using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Keys;
 

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>
 /// A chunked deque of entries, indexed by sequence number. Commits remove from the front, truncations from the back. Growing copies

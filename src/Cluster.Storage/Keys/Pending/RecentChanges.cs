@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>
 /// Tells any thread whether a record after some LSN may change a key. It keeps the LSN of the newest change for each group of hashes, so

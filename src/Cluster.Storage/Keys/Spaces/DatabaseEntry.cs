@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Spaces;
 
 /// <summary>
 /// One line of the <see cref="DatabaseTable"/>, stored as a page. The space is in the value's length, which the directory knows. So no

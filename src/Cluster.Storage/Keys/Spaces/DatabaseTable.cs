@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Spaces;
 
 /// <summary>
 /// Says which space has the keys of each database (docs/design/databases.md). Its entries are keys, so they are committed, truncated,

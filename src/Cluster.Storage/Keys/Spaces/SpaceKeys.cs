@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Spaces;
 
 /// <summary>
 /// Turns names into stored keys (docs/formats/keys.md#databases). In space 0 they are the same. In any other, the name follows a header

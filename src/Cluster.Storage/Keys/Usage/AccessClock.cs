@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>How a key has been used, in the terms of Redis.</summary>
 /// <param name="Frequency">From 0 to 255. It grows ever more slowly with the accesses, and falls by one each minute.</param>

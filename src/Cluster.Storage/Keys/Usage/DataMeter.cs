@@ -1,4 +1,7 @@
-namespace Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pending;
+using Cluster.Storage.Keys.Spaces;
+
+namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>The size of a store's live data, with what its pending records will free and add. Owner only.</summary>
 internal sealed class DataMeter(KeyState state, DatabaseTable databases)

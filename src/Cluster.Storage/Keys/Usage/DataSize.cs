@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>The size of some keys and pages, or a change of it.</summary>
 /// <param name="Bytes">Their stored operations and their entries in the directory.</param>

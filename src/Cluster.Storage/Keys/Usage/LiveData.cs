@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
+
+namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>
 /// The size of the committed keys of clients, with their pages (C60). The directory reports each change, so opening a store rebuilds it.

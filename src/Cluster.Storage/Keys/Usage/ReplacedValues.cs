@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Keys;
+using Cluster.Storage.Memory;
+
+namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>
 /// Where the large values were that the newest committed records have replaced or deleted. A stored reply may quote one (C20), and its

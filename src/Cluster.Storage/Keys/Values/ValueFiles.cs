@@ -1,7 +1,7 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Values;
 
 /// <summary>Routes a value read to a log segment or a data file, by file number. Any thread.</summary>
 internal sealed class ValueFiles(ShardLog log, DataFileTable data)

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Values;
 
 /// <summary>Copies a stored value and verifies its key, because the directory identifies keys only by hash. Any thread.</summary>
 internal static class ValueReader

@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Log;
+using Cluster.Storage.Memory;
+
+namespace Cluster.Storage.Log.Buffers;
 
 /// <summary>
 /// Briefly caches free blocks that are too large for the pool. A shard's owner lays out a large record in one step, and faulting in new

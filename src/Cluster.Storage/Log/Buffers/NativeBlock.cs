@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Cluster.Storage.Memory;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Buffers;
 
 /// <summary>Page-aligned unmanaged memory, pooled by size. The finalizer frees a leaked block.</summary>
 internal sealed unsafe class NativeBlock

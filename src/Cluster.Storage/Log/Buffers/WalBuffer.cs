@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Buffers;
 
 /// <summary>
 /// The in-memory tail of a log, shared by all readers and bounded in bytes. The oldest chunks are evicted first; chunks with unflushed

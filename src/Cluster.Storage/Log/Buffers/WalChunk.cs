@@ -1,6 +1,7 @@
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Threading;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Buffers;
 
 /// <summary>
 /// An exact in-memory image of part of a segment file: batch headers and records. The owner fills it, and the writer completes the headers

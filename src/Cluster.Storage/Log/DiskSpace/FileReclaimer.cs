@@ -1,6 +1,6 @@
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.DiskSpace;
 
 /// <summary>
 /// Frees the space of a shard's deleted files in small steps on the housekeeping lane. Closing such a file would free it at once, and on a

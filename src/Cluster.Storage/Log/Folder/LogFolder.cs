@@ -1,3 +1,5 @@
+using Cluster.Storage.Log.Folder;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>Recognizes a folder that holds a log.</summary>

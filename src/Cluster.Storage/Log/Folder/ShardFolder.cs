@@ -1,6 +1,6 @@
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Folder;
 
 /// <summary>Creates a shard folder atomically, and rejects a folder that belongs to another shard or cluster.</summary>
 internal static class ShardFolder

@@ -2,9 +2,10 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Log.Sharing;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Folder;
 
 /// <summary>The content of a shard folder's state file (docs/formats/state-files.md).</summary>
 internal readonly record struct ShardFolderState(

@@ -1,3 +1,5 @@
+using Cluster.Storage.Log.Reading;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
 /// <summary>
 /// The pins of one log. A release checks them before each segment, and released records cannot be pinned. Invariant: under the lock, a

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Wire;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Log.Buffers;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
 /// <summary>Reads records by LSN: from the shared buffer, or from the segment files with every checksum verified. Any thread.</summary>
 internal sealed class LogReader(SegmentTable segments, WalBuffer buffer)

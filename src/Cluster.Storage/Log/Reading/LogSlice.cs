@@ -1,4 +1,5 @@
 using Cluster.Actors.Wire;
+using Cluster.Storage.Log.Buffers;
 
 namespace Cluster.Storage.Log;
 

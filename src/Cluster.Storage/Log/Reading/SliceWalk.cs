@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
 /// <summary>
 /// Collects records from validated batches into a slice. LSNs are consecutive, so only the lengths are read. It does not compute the final

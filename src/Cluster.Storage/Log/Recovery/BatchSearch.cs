@@ -1,7 +1,7 @@
 using Cluster.Actors.Wire;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>Finds valid batches after a corrupt region, where batch offsets are unknown, by trying every occurrence of the magic.</summary>
 internal static class BatchSearch

@@ -1,6 +1,9 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Log.Truncation;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>
 /// Recovers a shard folder, or creates it atomically. Completes an interrupted truncation, replays the shared WAL, reads every batch,

@@ -1,6 +1,6 @@
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>
 /// Distinguishes a torn tail from corruption (S2). Damage is corruption if there is evidence that its LSN was once synced: the stored

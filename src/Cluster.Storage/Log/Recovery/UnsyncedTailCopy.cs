@@ -1,6 +1,8 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Truncation;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>
 /// Rewrites records of unknown durability. After a failed sync the kernel may mark unwritten pages clean, so syncing the same file again

@@ -1,9 +1,8 @@
 using Cluster.Actors.Wire;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// Reads the batches of a segment in order. Validates checksum, segment id, contiguous LSNs, non-decreasing terms and the rolling digest.

@@ -1,7 +1,9 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Threading;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// The in-memory state of a segment file. The log's owner decides its layout; the writer creates, extends and seals it. Readers on any

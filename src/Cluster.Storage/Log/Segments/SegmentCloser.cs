@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
+
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// Gives up a reference to an unlinked segment. The last one frees a small file at once, and a release may have many of those. So it

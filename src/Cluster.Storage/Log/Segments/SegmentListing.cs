@@ -1,6 +1,6 @@
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>Lists the segments of a shard folder, oldest first. Rejects invalid names and segments with the same first LSN.</summary>
 internal static class SegmentListing

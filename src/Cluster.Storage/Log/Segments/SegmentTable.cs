@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// The segments of a log, oldest first; numbers and first LSNs both ascend. Changed under a lock by owner and writer, read without

@@ -1,7 +1,7 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>What a file of the shared WAL holds for each shard.</summary>
 /// <param name="Damage">Why entries that were synced may be missing, or null.</param>

@@ -1,6 +1,7 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Writing;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>A file of the shared WAL while a lane fills it. It is used again and again, so that its syncs allocate no blocks.</summary>
 internal sealed class SharedFile(StorageEnvironment environment, string path, SharedMarker marker) : IDisposable

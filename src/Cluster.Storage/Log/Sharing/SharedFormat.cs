@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>Bytes that a log has written to its open segment.</summary>
 /// <param name="Ticket">Names the opening of the log that wrote them.</param>

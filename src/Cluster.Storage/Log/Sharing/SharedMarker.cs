@@ -2,7 +2,7 @@ using System.Text;
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>
 /// Names the files that the shared WAL must have, so that the loss of one is noticed. It is never deleted. Any thread.

@@ -1,7 +1,9 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Truncation;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>
 /// The entries of the shared WAL that a shard's open segment may lack (S41). They count only under the ticket in the shard's state, which

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Writing;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>
 /// One sync for all logs of a lane's round. In the write steps, each log adds a copy of what it wrote. The first sync step then writes and

@@ -1,7 +1,8 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Memory;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Sharing;
 
 /// <summary>
 /// The shared WAL of a node: a second copy of small writes to its shards' logs, so that one sync makes all of them durable (S41).

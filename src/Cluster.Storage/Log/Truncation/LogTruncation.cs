@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Writing;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Truncation;
 
 /// <summary>
 /// Truncates the log (S9). Runs on the log's lane once all earlier records are synced. Saves the tail, saves the intent, changes the files,

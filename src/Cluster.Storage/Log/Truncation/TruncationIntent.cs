@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using System.Text;
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Folder;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Truncation;
 
 /// <summary>
 /// The intent to truncate a log after <see cref="Keep"/>. It is durable before any file changes, so recovery can complete an interrupted

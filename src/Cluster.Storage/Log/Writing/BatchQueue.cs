@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// Passes batches from the owner to the writer. A batch stays open across bursts until the writer takes it, so the longer a sync takes, the

@@ -1,6 +1,6 @@
 using Cluster.Storage.Checksums;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// Validates received records before any is appended. They must be complete, of known kinds, and continue the log in LSN, term and

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Log.Buffers;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// The owner's side of a log: lays out records in memory exactly as they will be in the file. Owner only.

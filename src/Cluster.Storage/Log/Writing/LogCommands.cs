@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// Queues infrequent work for the writer: truncate, release, close. Any thread adds; the lane takes. Commands that depend on earlier

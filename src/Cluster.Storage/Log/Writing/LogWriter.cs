@@ -1,6 +1,9 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Log.Buffers;
+using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Sharing;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// The writer's side of a log. Each round takes the complete batches, fills in their headers, writes them with as few calls as possible,

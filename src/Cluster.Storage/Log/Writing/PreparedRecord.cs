@@ -1,4 +1,5 @@
 using Cluster.Storage.Checksums;
+using Cluster.Storage.Log.Buffers;
 
 namespace Cluster.Storage.Log;
 

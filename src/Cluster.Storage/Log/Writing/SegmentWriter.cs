@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// Writes batches to segment files, which it creates, extends, seals and renames. Runs on the log's lane. Every step can be retried after a

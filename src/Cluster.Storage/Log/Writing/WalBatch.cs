@@ -1,4 +1,6 @@
-namespace Cluster.Storage.Log;
+using Cluster.Storage.Log.Buffers;
+
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// A batch on its way from the owner to the writer. The state changes under the queue's lock; the other fields belong to the owner until

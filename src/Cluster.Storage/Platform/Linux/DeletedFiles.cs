@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Linux;
 
 /// <summary>Shortens a deleted file, unless anything else can still reach it: a hard link, or another descriptor in any process.</summary>
 internal static partial class DeletedFiles

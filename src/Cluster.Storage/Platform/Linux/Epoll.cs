@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Actors.Dispatch;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Linux;
 
 /// <summary>
 /// System calls that .NET lacks or whose errors it hides, above all fdatasync. 64-bit Linux only. Each sets the error number that

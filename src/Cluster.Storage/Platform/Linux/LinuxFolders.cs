@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Cluster.Storage.Files;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Linux;
 
 /// <summary>The owner and identity of a folder. Struct statx has one layout on all processors.</summary>
 internal static partial class LinuxFolders

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Linux;
 
 /// <summary>What /proc and glibc know about this process.</summary>
 internal static unsafe class LinuxProcess

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Linux;
 
 /// <summary>An operating system file. Only calls interrupted by a signal are retried.</summary>
 internal sealed unsafe class PosixDataFile(SafeFileHandle handle, string path) : IDataFile

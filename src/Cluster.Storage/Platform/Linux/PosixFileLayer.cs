@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform;
+using Cluster.Storage.Platform.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Storage.Files;
@@ -9,7 +11,7 @@ public sealed class PosixFileLayer : IFileLayer, ISystemFiles
     /// <exception cref="PlatformNotSupportedException">The flags of <see cref="Libc"/> mean something else on this system.</exception>
     public PosixFileLayer()
     {
-        if (!Platform.HasLinuxForm)
+        if (!CurrentPlatform.HasLinuxForm)
             throw new PlatformNotSupportedException($"this file layer needs Linux, and this is {RuntimeInformation.RuntimeIdentifier}");
     }
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>The calls of Windows that .NET lacks: a durable rename, a shared lock, and the free space at any path.</summary>
 internal static unsafe partial class Kernel32

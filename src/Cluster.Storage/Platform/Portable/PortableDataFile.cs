@@ -1,6 +1,7 @@
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>A file on .NET's <see cref="RandomAccess"/>. It takes no hints, and cannot tell whether a read would wait.</summary>
 internal sealed class PortableDataFile(SafeFileHandle handle, string path) : IDataFile

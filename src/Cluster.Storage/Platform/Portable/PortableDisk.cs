@@ -1,7 +1,8 @@
 using System.Diagnostics;
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>The files of Windows or Unix, with that system's own rules. <see cref="ReopeningFileLayer"/> evens those out.</summary>
 internal sealed class PortableDisk : IFileLayer

@@ -1,6 +1,7 @@
+using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>The portable form's files. It keeps Windows's rules on every system, so that tests on Linux run the same logic.</summary>
 internal sealed class PortableFileLayer() : ReopeningFileLayer(new PortableDisk()), ISystemFiles

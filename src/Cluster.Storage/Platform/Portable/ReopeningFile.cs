@@ -1,6 +1,7 @@
+using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>A file of a <see cref="ReopeningFileLayer"/>, which closes its handle between two calls to change its place.</summary>
 internal sealed class ReopeningFile(ReopeningFileLayer layer, IFileLayer disk, string path, FileOpening opening) : IDataFile

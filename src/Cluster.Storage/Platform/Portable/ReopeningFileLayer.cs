@@ -1,7 +1,8 @@
 using System.IO.Enumeration;
+using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Files;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>
 /// Keeps the contract of <see cref="IFileLayer"/> on a disk with Windows's rules. There nothing that is open can be renamed, replaced or

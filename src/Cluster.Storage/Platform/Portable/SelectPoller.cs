@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Actors.Dispatch;
 
-namespace Cluster.Actors.Dispatch;
+namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>
 /// Polls with <see cref="Socket"/>'s Select, which needs no thread of the application's pool. A datagram to itself ends a wait.

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Shards.Reads;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -9,17 +10,17 @@ public sealed class BatchExecutorTests : PartTestKit
     public BatchExecutorTests()
     {
         Lead();
-        Parts.Executor.Execute(Batch(CommandKind.Set, "cold"u8, "a"u8));
+        Parts.Scheduler.Execute(Batch(CommandKind.Set, "cold"u8, "a"u8));
         for (int i = 0; i < 20; i++)
         {
-            Parts.Executor.Execute(Batch(CommandKind.Set, "filler"u8, new byte[32 << 10]));
+            Parts.Scheduler.Execute(Batch(CommandKind.Set, "filler"u8, new byte[32 << 10]));
             Commit();
         }
 
         Replies.Clear();
-        Parts.Executor.Execute(Batch(CommandKind.Append, "cold"u8, "b"u8));
-        Parts.Executor.Execute(Batch(CommandKind.Get, "cold"u8));
-        Assert.True(Parts.Executor.HasHeld);
+        Parts.Scheduler.Execute(Batch(CommandKind.Append, "cold"u8, "b"u8));
+        Parts.Scheduler.Execute(Batch(CommandKind.Get, "cold"u8));
+        Assert.True(Parts.Scheduler.HasHeld);
     }
 
     [Fact]
@@ -27,14 +28,14 @@ public sealed class BatchExecutorTests : PartTestKit
     {
         DeliverFetchesInReverse();
         Assert.Equal(["2", "ab"], Replies);
-        Assert.False(Parts.Executor.HasUnanswered);
+        Assert.False(Parts.Scheduler.HasUnanswered);
     }
 
     [Fact]
     public void A_fetch_that_returns_after_the_timeout_appends_nothing()
     {
         var last = Store.LastLsn;
-        Parts.Executor.Tick(Now + 5_000_000);
+        Parts.Scheduler.Tick(Now + 5_000_000);
         DeliverFetchesInReverse();
         Assert.Equal(["TRYAGAIN", "TRYAGAIN"], Replies.Select(reply => reply.Split(' ')[0]));
         Assert.Equal(last, Store.LastLsn);
@@ -44,7 +45,7 @@ public sealed class BatchExecutorTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        foreach (var fetch in Posted.OfType<ValueFetch>().Reverse()) Parts.Executor.ValuesFetched(fetch);
+        foreach (var fetch in Posted.OfType<ValueFetch>().Reverse()) Parts.Scheduler.ValuesFetched(fetch);
         Commit();
         Commit(); // The leadership round of the read.
     }

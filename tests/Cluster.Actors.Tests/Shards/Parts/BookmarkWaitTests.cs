@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Reads;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -11,13 +11,13 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact]
     public void A_pipeline_of_costly_commands_is_spread_over_turns()
     {
-        Parts.Executor.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat("e", 1000)]));
+        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat("e", 1000)]));
         Commit();
-        Parts.Executor.Execute(Calls(100, "lpos", "list", "absent"));
-        for (long before = 0; Parts.Executor.HasHeld || before == 0; Parts.Executor.ResumeHeld())
+        Parts.Scheduler.Execute(Calls(100, "lpos", "list", "absent"));
+        for (long before = 0; Parts.Scheduler.HasHeld || before == 0; Parts.Scheduler.ResumeHeld())
         {
-            Assert.InRange(Parts.Executor.Commands - before, 1, 20);
-            before = Parts.Executor.Commands;
+            Assert.InRange(Parts.Scheduler.Commands - before, 1, 20);
+            before = Parts.Scheduler.Commands;
             EndTurn();
         }
 
@@ -28,9 +28,9 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact]
     public void A_short_command_that_writes_many_pages_spends_the_turn()
     {
-        Parts.Executor.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
-        Assert.False(Parts.Executor.RunsAlone);
-        Assert.True(Parts.Executor.IsTurnSpent);
+        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
+        Assert.False(Parts.Scheduler.RunsAlone);
+        Assert.True(Parts.Scheduler.IsTurnSpent);
     }
 
     [Theory]
@@ -40,7 +40,7 @@ public sealed class CostlyCommandTests : PartTestKit
     public void A_run_of_commands_ends_before_it_has_too_many_arguments(int elements, int records)
     {
         var before = Store.LastLsn;
-        Parts.Executor.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
+        Parts.Scheduler.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
         Assert.Equal(records, Store.LastLsn - before);
     }
 
@@ -49,8 +49,8 @@ public sealed class CostlyCommandTests : PartTestKit
     [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, -1) end")]
     public void A_script_that_copies_large_strings_leaves_the_actor(string script)
     {
-        Parts.Executor.Execute(Calls(1, "eval", script, "0"));
-        Assert.True(Parts.Executor.RunsAlone);
+        Parts.Scheduler.Execute(Calls(1, "eval", script, "0"));
+        Assert.True(Parts.Scheduler.RunsAlone);
         FinishLongCommand();
         Assert.Equal(["$-1"], Replies);
     }
@@ -61,8 +61,8 @@ public sealed class CostlyCommandTests : PartTestKit
         var batch = Calls(1, "eval", "return string.rep('x', 2000000)", "0");
         batch.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
         Node.Services.ReplyMemory.AccountFor(2_000_000)!.Add(1L << 30);
-        Parts.Executor.Execute(batch);
-        Assert.True(Parts.Executor.RunsAlone);
+        Parts.Scheduler.Execute(batch);
+        Assert.True(Parts.Scheduler.RunsAlone);
         FinishLongCommand();
         Assert.Equal(["deferred"], Replies);
     }
@@ -70,10 +70,10 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact, Trait("Tier", "2")]
     public void A_command_that_multiplies_a_value_is_stopped_before_it_has_built_its_result()
     {
-        Parts.Executor.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));
+        Parts.Scheduler.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));
         Commit();
         var gets = Enumerable.Repeat<string[]>(["get", "#"], 5000).SelectMany(pair => pair);
-        Parts.Executor.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
+        Parts.Scheduler.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
         FinishLongCommand();
         Assert.Equal([":1", "ERR the command needs too much memory"], Replies);
     }
@@ -90,7 +90,7 @@ public sealed class CostlyCommandTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        Parts.Executor.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Commit();
     }
 }

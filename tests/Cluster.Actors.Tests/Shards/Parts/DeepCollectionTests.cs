@@ -12,10 +12,10 @@ public sealed class DeepCollectionTests : PartTestKit
 {
     private const string PushAndFail = "redis.call('lpush', KEYS[1], 'lost'); return string.rep('x', 1e9)";
 
-    private readonly CommandEvaluator _evaluator;
+    private readonly BatchAppender _appender;
     private int _elements;
 
-    public DeepCollectionTests() => _evaluator = NewEvaluator();
+    public DeepCollectionTests() => _appender = NewEvaluator();
 
     [Theory]
     [InlineData(1)]
@@ -66,7 +66,7 @@ public sealed class DeepCollectionTests : PartTestKit
                     break;
             }
 
-            var reader = step % 100 == 0 ? NewEvaluator() : _evaluator;
+            var reader = step % 100 == 0 ? NewEvaluator() : _appender;
             foreach (int index in (int[])[0, model.Count - 1, random.Next(model.Count)])
                 Assert.Contains(model[index], Run(reader, ["lindex", "q", Text(index)])[0]);
         }
@@ -96,7 +96,7 @@ public sealed class DeepCollectionTests : PartTestKit
     }
 
     [Theory]
-    [InlineData("another evaluator")]
+    [InlineData("another appender")]
     [InlineData("a truncation")]
     [InlineData("a failed script")]
     [InlineData("a rename")]
@@ -117,7 +117,7 @@ public sealed class DeepCollectionTests : PartTestKit
         var keep = Store.LastLsn;
         if (change == "a rename") Run(["rename", "all", "z"]);
         else if (change == "a failed script") Assert.Contains("memory", Run(["eval", addAndFail, "1", "z", .. Pairs(1)])[0]);
-        else Run(change == "a truncation" ? _evaluator : NewEvaluator(), ["zadd", "z", .. Pairs(1)]);
+        else Run(change == "a truncation" ? _appender : NewEvaluator(), ["zadd", "z", .. Pairs(1)]);
         if (change == "a truncation") Store.TruncateAfter(keep, Assert.Null);
         Node.RunDiskWork();
         AssertRanks(stride: change is "a truncation" or "a failed script" ? 2 : 1);
@@ -125,7 +125,7 @@ public sealed class DeepCollectionTests : PartTestKit
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private CommandEvaluator NewEvaluator() => new(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+    private BatchAppender NewEvaluator() => new(Store, Node.Services.Hybrid, WritePolicy.Quorum);
 
     /// <summary>Three of them fill a leaf.</summary>
     private string NewElement() => $"<{++_elements}{new string('x', 140)}>";
@@ -137,9 +137,9 @@ public sealed class DeepCollectionTests : PartTestKit
         Store.AdvanceCommit(Store.LastLsn);
     }
 
-    private string[] Run(params string[][] commands) => Run(_evaluator, commands);
+    private string[] Run(params string[][] commands) => Run(_appender, commands);
 
-    private string[] Run(CommandEvaluator evaluator, params string[][] commands)
+    private string[] Run(BatchAppender appender, params string[][] commands)
     {
         var batch = CommandBatch.Rent();
         foreach (string[] command in commands)
@@ -148,7 +148,7 @@ public sealed class DeepCollectionTests : PartTestKit
             else TestClient.AddCall(batch, command);
         }
 
-        return Evaluate(evaluator, batch);
+        return Evaluate(appender, batch);
     }
 
     private void RunTransaction(params string[][] commands)
@@ -162,13 +162,13 @@ public sealed class DeepCollectionTests : PartTestKit
                 else TestClient.AddCall(nested, command);
             }
         });
-        Assert.DoesNotContain("ERR", Evaluate(_evaluator, batch)[0]);
+        Assert.DoesNotContain("ERR", Evaluate(_appender, batch)[0]);
     }
 
-    private string[] Evaluate(CommandEvaluator evaluator, CommandBatch batch)
+    private string[] Evaluate(BatchAppender appender, CommandBatch batch)
     {
         batch.Owner = this;
-        for (var held = new HeldBatch(batch); evaluator.Evaluate(batch, new Term(1), held) is { Need: not Need.Nothing } evaluation;)
+        for (var held = new HeldBatch(batch); appender.Evaluate(batch, new Term(1), held) is { Need: not Need.Nothing } evaluation;)
         {
             held.Advance(evaluation);
             held.Fetch = evaluation.Wanted;

@@ -1,6 +1,8 @@
 using System.Text;
 using Cluster.Actors.Shards;
-using Cluster.Storage.Keys;
+using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Upkeep.Expiry;
+using Cluster.Storage.Keys.Usage;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -220,6 +222,6 @@ public sealed class EvictorTests : PartTestKit
         var batch = CommandBatch.Rent();
         TestClient.AddCall(batch, command);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
     }
 }

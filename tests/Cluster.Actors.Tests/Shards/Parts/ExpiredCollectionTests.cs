@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Reads;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -15,7 +16,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
         TestClient.AddCall(batch, "hsetex", "mixed", "EX", "1", "FIELDS", "1", "f", "v");
         TestClient.AddCall(batch, "hset", "mixed", "stays", "v");
         batch.AddWithNumber(CommandKind.Expire, "h"u8, -1000);
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         Commit();
         Node.Advance(seconds: 0.01);
     }
@@ -23,8 +24,8 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Theory, InlineData("hget"), InlineData("hdel")]
     public void The_reply_waits_for_the_commit_of_the_delete_even_under_the_local_policy(string command)
     {
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Local);
-        var dependency = evaluator.Evaluate(Call(command, "h", "f"), Core.Term).Dependency;
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Local);
+        var dependency = appender.Evaluate(Call(command, "h", "f"), Core.Term).Dependency;
         Assert.False(Store.Find("h"u8).Found);
         Assert.Equal(Store.LastLsn, dependency.Commit);
     }
@@ -32,16 +33,16 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Fact]
     public void A_read_does_not_wait_for_the_commit_policy()
     {
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.All);
-        var dependency = evaluator.Evaluate(Call("hget", "h", "f"), Core.Term).Dependency;
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.All);
+        var dependency = appender.Evaluate(Call("hget", "h", "f"), Core.Term).Dependency;
         Assert.Equal(ReplyDependency.Look(Store.LastLsn), dependency);
     }
 
     [Fact]
     public void A_read_that_times_out_gets_a_definite_error()
     {
-        Parts.Executor.Execute(Call("hget", "h", "f"));
-        Parts.Executor.Tick(Now + 60_000_000);
+        Parts.Scheduler.Execute(Call("hget", "h", "f"));
+        Parts.Scheduler.Tick(Now + 60_000_000);
         Assert.True(TestClient.IsRefusal(Replies[1]), Replies[1]);
     }
 
@@ -49,8 +50,8 @@ public sealed class ExpiredCollectionTests : PartTestKit
     public void A_command_that_meets_an_expired_field_waits_for_the_record_that_hides_it(string command)
     {
         Node.Advance(seconds: 1);
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Local);
-        Assert.Equal(Store.LastLsn.Next, evaluator.Evaluate(Call(command, "mixed", "f"), Core.Term).Dependency.Commit);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Local);
+        Assert.Equal(Store.LastLsn.Next, appender.Evaluate(Call(command, "mixed", "f"), Core.Term).Dependency.Commit);
     }
 
     [Fact]
@@ -59,20 +60,20 @@ public sealed class ExpiredCollectionTests : PartTestKit
         Node.Advance(seconds: 1);
         var (batch, last) = (Call("hlen", "mixed"), Store.LastLsn);
         batch.Add(CommandKind.Exists, "last"u8);
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
-        Assert.True(CommittedReader.TryEvaluate(Store, evaluator, batch, Node.Services.Hybrid.Now, out _));
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        Assert.True(CommittedReader.TryEvaluate(Store, appender, batch, Node.Services.Hybrid.Now, out _));
         Assert.Equal((":1", "0", last), (TestClient.Text(batch, 0), TestClient.Text(batch, 1), Store.LastLsn));
     }
 
     [Theory, InlineData(0.5, ReplyKind.Array), InlineData(1, ReplyKind.Nil)]
     public void EXEC_fails_once_a_field_of_a_watched_hash_has_expired(double seconds, ReplyKind reply)
     {
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         var (watch, exec) = (Batch(CommandKind.Watch, "mixed"u8), Batch(CommandKind.Count));
-        evaluator.Evaluate(watch, Core.Term);
+        appender.Evaluate(watch, Core.Term);
         Node.Advance(seconds);
         TestClient.AddTransaction(exec, b => b.Add(CommandKind.Set, "k"u8, "v"u8), ("mixed", WatchToken.Read(watch.ReplyBytes(0))));
-        evaluator.Evaluate(exec, Core.Term);
+        appender.Evaluate(exec, Core.Term);
         Assert.Equal(reply, exec.ReplyTo(1).Kind);
     }
 

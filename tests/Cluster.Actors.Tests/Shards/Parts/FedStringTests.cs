@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Time;
@@ -53,7 +54,7 @@ public sealed class FedStringTests : PartTestKit
         var batch = CommandBatch.Rent();
         AddCall(batch, command);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         Commit();
     }
 }

@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Admission;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;
@@ -34,9 +35,9 @@ public sealed class KeyRequestTests : PartTestKit
     [InlineData("setrange k 60000000 v")]
     public void A_string_that_is_refused_for_memory_is_not_built(string command)
     {
-        var (evaluator, batch) = (Beside(keyBytesMax: long.MaxValue, graceBytes: 0), BatchOf(command));
+        var (appender, batch) = (Beside(keyBytesMax: long.MaxValue, graceBytes: 0), BatchOf(command));
         long before = GC.GetAllocatedBytesForCurrentThread();
-        evaluator.Evaluate(batch, Core.Term);
+        appender.Evaluate(batch, Core.Term);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
         Assert.Contains("OOM ", TestClient.Text(batch, 0));
     }
@@ -52,11 +53,11 @@ public sealed class KeyRequestTests : PartTestKit
     }
 
     /// <summary>A leader whose follower has these limits.</summary>
-    private CommandEvaluator Beside(long keyBytesMax, long graceBytes)
+    private BatchAppender Beside(long keyBytesMax, long graceBytes)
     {
         var cell = Node.Services.Directory[0];
         cell.OtherReplicas = new ReplicaMemory("small", keyBytesMax, graceBytes, RecordBytesMax: 4 << 20);
-        return new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum, cell: cell);
+        return new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum, cell: cell);
     }
 
     private static CommandBatch BatchOf(string command)

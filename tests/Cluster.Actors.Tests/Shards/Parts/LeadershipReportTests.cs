@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

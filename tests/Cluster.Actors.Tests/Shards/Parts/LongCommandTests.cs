@@ -11,12 +11,12 @@ public sealed class LongCommandTests : PartTestKit
     public LongCommandTests() : base(new ShardSettings { ActorStepsMax = 0 })
     {
         Lead();
-        Parts.Executor.Execute(Batch(CommandKind.Set, "other"u8, "a"u8));
+        Parts.Scheduler.Execute(Batch(CommandKind.Set, "other"u8, "a"u8));
         var batch = CommandBatch.Rent();
         TestClient.AddCall(batch, ["hset", "h", .. Enumerable.Range(0, 2 * Fields).Select(number => $"{number}")]);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Executor.Execute(batch);
-        Parts.Executor.Execute(Batch(CommandKind.Set, "h"u8, "b"u8, CommandFlags.IfAbsent));
+        Parts.Scheduler.Execute(batch);
+        Parts.Scheduler.Execute(Batch(CommandKind.Set, "h"u8, "b"u8, CommandFlags.IfAbsent));
     }
 
     [Fact]
@@ -28,7 +28,7 @@ public sealed class LongCommandTests : PartTestKit
         Commit();
         Finish();
         Assert.Equal(["OK", $":{Fields}", "nil"], Replies);
-        Assert.False(Parts.Executor.HasUnanswered);
+        Assert.False(Parts.Scheduler.HasUnanswered);
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class LongCommandTests : PartTestKit
     public void It_is_stopped_without_effects_before_the_write_timeout()
     {
         Commit();
-        Parts.Executor.Tick(Now + 4_100_000);
+        Parts.Scheduler.Tick(Now + 4_100_000);
         Finish();
         Assert.StartsWith("ERR the command was stopped and changed nothing", Replies[1]);
         Assert.Equal("OK", Replies[2]);
@@ -51,9 +51,9 @@ public sealed class LongCommandTests : PartTestKit
         Node.RunDiskWork();
         var last = Store.LastLsn;
         Follow(Second);
-        Parts.Executor.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Assert.Equal(last, Store.LastLsn);
-        Assert.False(Parts.Executor.RunsAlone);
+        Assert.False(Parts.Scheduler.RunsAlone);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class LongCommandTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        Parts.Executor.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Commit();
         Commit(); // The leadership round of the reads.
     }

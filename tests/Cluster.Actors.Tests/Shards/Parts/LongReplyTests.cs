@@ -1,5 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Reads;
 using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Xunit;
@@ -123,8 +125,8 @@ public sealed class LongReplyTests : PartTestKit
     public void No_reply_gets_a_page_below_the_feature_level_of_pages()
     {
         var batch = Stamped(Neighbours["SET GET"] + Neighbours["many replies that each fit"], 2);
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum) { AllowsPages = () => false };
-        Assert.Equal(batch.Count, evaluator.Evaluate(batch, Core.Term).Next);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum) { AllowsPages = () => false };
+        Assert.Equal(batch.Count, appender.Evaluate(batch, Core.Term).Next);
         Assert.False(Store.MayHavePages);
     }
 
@@ -171,14 +173,14 @@ public sealed class LongReplyTests : PartTestKit
     {
         var batch = Stamped(fill, ++_sequence);
         int answered = Replies.Count;
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         for (int turn = 0; turn < 10 && Replies.Count == answered; turn++)
         {
             Node.RunDiskWork();
             Commit();
-            foreach (var fetch in Posted.OfType<ValueFetch>()) Parts.Executor.ValuesFetched(fetch);
+            foreach (var fetch in Posted.OfType<ValueFetch>()) Parts.Scheduler.ValuesFetched(fetch);
             Posted.Clear();
-            Parts.Executor.ResumeHeld();
+            Parts.Scheduler.ResumeHeld();
         }
 
         return RepliesOf(batch);
@@ -189,8 +191,8 @@ public sealed class LongReplyTests : PartTestKit
     {
         var batch = Stamped(fill, _sequence);
         batch.MayBeAppended = true;
-        var evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
-        for (var held = new HeldBatch(batch); evaluator.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        for (var held = new HeldBatch(batch); appender.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
         {
             held.Advance(evaluation);
             held.Fetch = evaluation.Wanted;

@@ -1,6 +1,7 @@
 using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Host;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -10,7 +11,7 @@ using Cluster.TestSupport.Storage;
 namespace Cluster.Actors.Tests.Shards;
 
 /// <summary>The surroundings of one shard, without threads or real time. The test plays the two other voters.</summary>
-internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IShardParking, IBlockingWorkers
+internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, IShardParking, IBlockingWorkers
 {
     public static readonly Guid Self = new($"{1:x32}"), Second = new($"{2:x32}"), Third = new($"{3:x32}");
 
@@ -86,7 +87,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardJournal, IS
     public void Post(object message) => Mailbox.Enqueue(message);
 
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields) =>
-        Lines.Add(ShardJournal.TextOf(template, fields));
+        Lines.Add(IShardLogger.TextOf(template, fields));
 
     public bool Vouch(Guid node, int shard, long term) => node != WithoutLink && VouchedTo.Add(node);
 

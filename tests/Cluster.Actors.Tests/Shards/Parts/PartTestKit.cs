@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Host;
 using Cluster.Storage;
 using Xunit;
 
@@ -63,7 +64,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
     /// <summary>Also completes the saves and flushes that the turn started.</summary>
     protected void EndTurn()
     {
-        Parts.Executor.BeginTurn();
+        Parts.Scheduler.BeginTurn();
         Effects.Announce(Now);
         Effects.Settle(Now);
         while (Node.Mailbox.TryDequeue(out object? message))

@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Host;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

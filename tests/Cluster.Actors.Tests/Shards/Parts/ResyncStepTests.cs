@@ -1,5 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -64,7 +64,7 @@ public sealed class ScriptRunTests : PartTestKit
         TestClient.AddCall(batch, command);
         TestClient.AddCall(batch, [.. command.Select(word => word == "key" ? second : word)]);
         (batch.Owner, batch.Policy, batch.Progress.SubmittedAt) = (this, WritePolicy.Local, Now);
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         ConfirmLeadership(durable: before);
         Assert.Equal(early, Replies.Count);
         ConfirmLeadership(durable: Store.LastLsn);
@@ -94,9 +94,9 @@ public sealed class ScriptRunTests : PartTestKit
         var (batch, before) = (CommandBatch.Rent(), Store.LastLsn);
         foreach (string script in scripts) TestClient.AddCall(batch, "eval", script, "1", "key");
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         Commit();
-        Assert.False(Parts.Executor.HasHeld);
+        Assert.False(Parts.Scheduler.HasHeld);
         Assert.Single(Replies);
         return ([.. scripts.Select((_, index) => TestClient.Text(batch, index))], Store.LastLsn - before);
     }

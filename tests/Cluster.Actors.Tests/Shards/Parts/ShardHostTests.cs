@@ -1,5 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Host;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;

@@ -64,7 +64,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
         {
             var batch = Batch(CommandKind.Set, "key"u8, "value"u8);
             (batch.Owner, batch.OwnerTag) = (origin, number);
-            Parts.Executor.Execute(batch);
+            Parts.Scheduler.Execute(batch);
             EndTurn();
         }
 
@@ -142,7 +142,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
     {
         var batch = Batch(CommandKind.Set, "key"u8, new byte[bytes]);
         batch.Policy = policy;
-        Parts.Executor.Execute(batch);
+        Parts.Scheduler.Execute(batch);
         EndTurn();
     }
 
@@ -158,7 +158,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
     private void PullAfter(double seconds, Lsn durable, int partOffset = 0)
     {
         Node.Advance(seconds);
-        Parts.Executor.Tick(Now);
+        Parts.Scheduler.Tick(Now);
         var pull = new Pull
         {
             Number = ++_pulls, Term = Core.Term, Incarnation = 1, After = durable, AfterTerm = Core.Term, Durable = durable,

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Host;
 using Xunit;
 using static Cluster.Actors.Tests.Shards.TestClient;
 
@@ -10,17 +12,17 @@ namespace Cluster.Actors.Tests.Shards;
 public sealed class WaitLinesTests : PartTestKit
 {
     private readonly Dictionary<long, long> _tickets = [];
-    private readonly CommandEvaluator _evaluator;
+    private readonly BatchAppender _appender;
     private readonly WaitLines _lines;
 
     public WaitLinesTests()
     {
         Lead();
         Node.Advance(seconds: 0.3);
-        _evaluator = new CommandEvaluator(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        _appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         var context = new ReplicaContext(0, Node.Services, Store, Core, Node, Node);
         var local = new ShardProxy(Node.Services, Node.Local, Node).Blocked;
-        _evaluator.Watched.Lines = _lines = new WaitLines(context, Node.Services.Hybrid, local, () => false);
+        _appender.Watched.Lines = _lines = new WaitLines(context, Node.Services.Hybrid, local, () => false);
     }
 
     private IEnumerable<long> Woken => Node.Sent.Select(sent => sent.Message).OfType<WaitersWoken>().SelectMany(woken => woken.Ids);
@@ -117,7 +119,7 @@ public sealed class WaitLinesTests : PartTestKit
 
     private void Evaluate(CommandBatch batch)
     {
-        Assert.Equal(1, _evaluator.Evaluate(batch, Core.Term).Next);
+        Assert.Equal(1, _appender.Evaluate(batch, Core.Term).Next);
         _lines.Settle();
     }
 }

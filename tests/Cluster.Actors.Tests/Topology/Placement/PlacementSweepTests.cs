@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Topology.Placement;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology.Placement;

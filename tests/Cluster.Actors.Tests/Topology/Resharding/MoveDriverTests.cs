@@ -1,7 +1,7 @@
 using Akka.Event;
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
 using Xunit;
 
@@ -25,7 +25,7 @@ public sealed class MoveDriverTests
             }
         });
         var driver = new MoveDriver(
-            client, layout.Map, () => layout, leads: () => requests == 0, MoveSettings.Default, new ShardJournal(NoLogger.Instance, 0));
+            client, layout.Map, () => layout, leads: () => requests == 0, MoveSettings.Default, new ShardLogger(NoLogger.Instance, 0));
         await Assert.ThrowsAsync<OperationCanceledException>(driver.RunAsync);
         Assert.Equal(1, requests);
     }
@@ -49,7 +49,7 @@ public sealed class MoveDriverTests
         });
         string? recorded = null;
         var driver = new MoveDriver(
-            client, layout.Map, () => layout, leads: () => requests == 0, MoveSettings.Default, new ShardJournal(NoLogger.Instance, 0))
+            client, layout.Map, () => layout, leads: () => requests == 0, MoveSettings.Default, new ShardLogger(NoLogger.Instance, 0))
         {
             RecordReason = reason => Task.FromResult(recorded = reason),
         };

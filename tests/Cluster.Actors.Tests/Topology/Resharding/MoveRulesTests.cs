@@ -1,8 +1,10 @@
-using Cluster.Actors.Moves;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Resharding;
+using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;

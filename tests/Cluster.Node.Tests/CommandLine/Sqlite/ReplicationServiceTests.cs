@@ -1,10 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.CommandLine;
-using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
-using Cluster.Node.Http;
 using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Daemon.Configuration;
+using Cluster.Sqlite.Daemon.Service;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,5 +1,6 @@
-using Cluster.Node.CommandLine.Sqlite;
 using Cluster.Node.Configuration;
+using Cluster.Sqlite.Daemon.Configuration;
+using Cluster.Sqlite.Daemon.Service;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine.Sqlite;

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
 using Cluster.TestSupport;
 using Xunit;

@@ -1,6 +1,6 @@
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport;
 using Xunit;
 

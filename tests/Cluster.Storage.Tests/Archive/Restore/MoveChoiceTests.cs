@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Moves;
+using Cluster.Archive.Moves;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Archive.Restore;

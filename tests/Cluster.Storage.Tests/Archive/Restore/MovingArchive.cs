@@ -1,5 +1,6 @@
+using Cluster.Archive.Moves;
+using Cluster.Archive.Restore;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Keys;
 using Cluster.TestSupport.Storage;

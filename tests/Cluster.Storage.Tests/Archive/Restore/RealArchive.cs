@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
 using System.Text;
+using Cluster.Archive.Moves;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Tests.Archive.Stores;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Xunit;
 

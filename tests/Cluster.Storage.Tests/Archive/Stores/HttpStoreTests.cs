@@ -1,3 +1,4 @@
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Tests.Archive.Upload;
 using Xunit;

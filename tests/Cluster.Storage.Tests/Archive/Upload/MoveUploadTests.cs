@@ -1,5 +1,5 @@
+using Cluster.Archive.Moves;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Moves;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Tests.Archive.Layout;

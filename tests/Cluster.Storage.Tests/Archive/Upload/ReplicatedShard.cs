@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Layout;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Keys;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Archive.Layout;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;

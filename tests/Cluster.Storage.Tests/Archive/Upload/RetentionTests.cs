@@ -1,6 +1,6 @@
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
-using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Tests.Archive.Layout;
 using Xunit;
 

@@ -1,5 +1,5 @@
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Tests.Archive.Layout;
 using Cluster.TestSupport.Storage;
 using Xunit;

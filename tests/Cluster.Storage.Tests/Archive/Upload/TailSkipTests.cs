@@ -1,3 +1,5 @@
+using Cluster.Archive.Layout;
+using Cluster.Archive.Upload;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;

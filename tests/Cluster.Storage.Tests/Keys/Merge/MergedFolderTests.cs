@@ -1,5 +1,5 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;

@@ -1,6 +1,8 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Integrity;
+using Cluster.Storage.Integrity.Checks;
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

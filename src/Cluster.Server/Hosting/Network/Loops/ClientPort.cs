@@ -4,11 +4,12 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
+using Cluster.Shards.Threads;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network.Loops;
 
 /// <summary>
 /// The port for Redis clients. One thread accepts them and spreads them over the event loops. A client above the limit is closed before

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Remoting;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network.Loops;
 
 /// <summary>A client's socket on an <see cref="EventLoop"/>, with or without TLS.</summary>
 internal sealed class LoopConnection : IDuplexPipe, IDisposable

@@ -4,7 +4,7 @@ using System.Threading.Tasks.Sources;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Remoting;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network.Loops;
 
 /// <summary>
 /// The input of a client without TLS. A read may return no bytes. Its reader must consume all that it returns.

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 
-namespace Cluster.Node.Hosting;
+namespace Cluster.Server.Hosting.Network.Loops;
 
 /// <summary>
 /// The output of a <see cref="LoopConnection"/>. A flush sends on the caller's thread, and ends when the kernel has all bytes. Unlike the

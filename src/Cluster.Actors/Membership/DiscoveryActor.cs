@@ -1,0 +1,497 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Cluster.Actors.Remoting;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Actors.Wire;
+using Cluster.Shards.Host;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Membership;
+
+using Akka.Cluster;
+using AkkaCluster = Akka.Cluster.Cluster;
+
+/// <summary>
+/// Discovers the node's cluster. It exchanges <see cref="ContactInfo"/> with the seed nodes and all nodes of the topology. It drives
+/// <see cref="BootstrapCore"/> until there is a topology, then <see cref="JoinCore"/> to join and stay in the Akka cluster. Its path is
+/// /user/node/bootstrap. It runs on the blocking dispatcher, because the core syncs its state.
+/// Phases:
+/// Asking: checks that the identity is free and the cluster is the right one. Ends when all have replied or the wait expires.
+/// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
+/// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
+/// </summary>
+public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
+{
+    /// <summary>Other builds address this actor by its path, so the name must not change.</summary>
+    public const string Name = "bootstrap";
+
+    private const long ProbeEveryMicros = 300_000;
+    private const long SettledProbeEveryMicros = 1_000_000;
+    private const long RejoinMicros = 10_000_000;
+    private const long AnnounceEveryMicros = 1_000_000;
+
+    /// <summary>A new node may take the name of a node that has been unreachable for this long.</summary>
+    private const long NameHeldMicros = 4_000_000;
+
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly DiscoverySettings _settings;
+    private readonly NodeContext _node;
+    private readonly BootstrapCore _bootstrap;
+    private readonly JoinCore _join;
+    private readonly MonotonicClock _clock;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
+    private readonly HashSet<string> _answered = [];
+    private readonly RetryGates _gates = new(Context.System);
+    private readonly long _startedAt;
+    private Phase _phase = Phase.Asking;
+    private string _waiting = "";
+    private long _probedAt = long.MinValue / 2;
+    private long _joinedAt = long.MinValue / 2;
+    private long _announcedAt = long.MinValue / 2;
+    private TopologyContent? _unstored;
+    private bool _ended;
+
+    public DiscoveryActor(NodeContext node)
+    {
+        var settings = node.Contact;
+        _node = node;
+        _settings = settings;
+        _clock = new MonotonicClock(node.Time);
+        _bootstrap = new BootstrapCore(
+            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
+        { ReadDatabases = settings.ReadDatabases };
+        _join = new JoinCore(settings.Self);
+        _startedAt = Now;
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private long Now => _clock.Now;
+
+    public static Props Props(NodeContext node) =>
+        Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case ContactInfo info: OnContact(info); break;
+            case NodesMoved moved: OnNodesMoved(moved); break;
+            case Propose propose: OnPropose(propose); break;
+            case ProposalConfirmed confirmed: OnConfirmed(confirmed); break;
+            case ProposalConflict conflict: OnConflict(conflict); break;
+            case AbandonProposal proposal: OnAbandon(proposal); break;
+            case ProposalRefused refused: OnProposalRefused(refused); break;
+            case TopologyCommitted committed: OnTopologyCommitted(committed); break;
+            case TopologyChanged changed: OnTopologyChanged(changed); break;
+            case TopologyRequest: OnTopologyRequest(); break;
+            case Announce announce: OnAnnounce(announce); break;
+            case AnnounceRefused announceRefused: OnAnnounceRefused(announceRefused); break;
+            case GrantRequest request: OnGrantRequest(request); break;
+            case GrantAnswer answer: OnGrantAnswer(answer); break;
+            case UnauthenticatedMessage unproven: OnUnproven(unproven); break;
+            case SecretRefused secretRefused: OnSecretRefused(secretRefused); break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void PreStart()
+    {
+        Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
+        OnTick();
+    }
+
+    private void OnTick()
+    {
+        if (_ended) return;
+        long now = Now;
+        if (_gates.WasClockSetBack()) _gates.Open(ContactPoints());
+        if (now - _probedAt >= (_phase == Phase.Settled ? SettledProbeEveryMicros : ProbeEveryMicros)) Probe(now);
+
+        if (_phase == Phase.Asking && HasAskedEnough(TimeSpan.FromMicroseconds(now - _startedAt)))
+        {
+            _phase = Phase.Forming;
+            foreach (var (info, at) in _contacts.Values) _bootstrap.Heard(info, at);
+        }
+
+        if (_phase == Phase.Forming)
+        {
+            _bootstrap.Tick(
+                now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
+            Flush();
+            Report(_bootstrap.Waiting);
+            SettleIfCommitted();
+        }
+
+        if (_phase == Phase.Settled) FollowJoinRule(now);
+    }
+
+    // Contacts
+
+    private void Probe(long now)
+    {
+        _probedAt = now;
+        if (_unstored is { } content) Store(content);
+        var info = OwnInfo(isAnswer: false, now);
+        foreach (string remote in ContactPoints()) At(remote).Tell(info, Self);
+    }
+
+    private void OnContact(ContactInfo info)
+    {
+        if (_ended) return;
+        long now = Now;
+        if (!info.IsAnswer) Sender.Tell(OwnInfo(isAnswer: true, now), Self);
+        _answered.Add(info.Node.Remote);
+        if (info.Node.Id == _settings.Self.Id)
+        {
+            OnSameIdentity(info);
+            return;
+        }
+
+        if (Topology is { } own && info.Lineage is { } theirs && own.Lineage.Judge(theirs) is not LineageRelation.Same and var kinship)
+        {
+            OnForeignNode(info, theirs, kinship, now);
+            return;
+        }
+
+        // Checked even before this node belongs to that cluster, because it is about to join.
+        if (info.Lineage is not null && LevelConflict(info.RequiredLevel) is { } otherLevel)
+        {
+            Refuse(otherLevel);
+            return;
+        }
+
+        if (info.Node.Name == _settings.Self.Name && HasPrecedence(info) && Topology?.Find(info.Node.Id) is null)
+        {
+            Refuse($"the name {info.Node.Name} is in use by the running node {info.Node.Id} at {info.Node.Remote}: "
+                + "give this node another cluster.node-name");
+            return;
+        }
+
+        _contacts[info.Node.Id] = (info, now);
+        FollowAddress(info, now);
+        IntroduceFounders(info, now);
+        _join.Heard(info, now);
+        if (_phase == Phase.Asking) return;
+        _bootstrap.Heard(info, now);
+        Flush();
+        if (_phase == Phase.Settled && (info.TopologyEpoch, info.RequiredLevel).CompareTo((Topology!.Epoch, Topology.RequiredLevel)) > 0)
+            Sender.Tell(new TopologyRequest(), Self);
+    }
+
+    private ContactInfo OwnInfo(bool isAnswer, long now)
+    {
+        var joined = JoinedNodes(out string formed);
+        return new ContactInfo(
+            isAnswer, _settings.Self, _settings.ProcessId, _settings.StartedAt, _phase == Phase.Settled, Topology?.ClusterId ?? Guid.Empty,
+            _settings.Expect, _bootstrap.Sees(now), formed, joined, Topology?.Epoch ?? 0,
+            Topology?.RecoveryGeneration ?? 0, Topology?.Recovery ?? Guid.Empty, _settings.Levels,
+            Topology?.RequiredLevel ?? FeatureLevels.First);
+    }
+
+    private HashSet<string> ContactPoints()
+    {
+        var remotes = new HashSet<string>(_settings.Seeds, StringComparer.Ordinal);
+        if (Topology is { } topology)
+        {
+            foreach (var node in topology.Nodes)
+                if (node.Remote != NodeEntry.NoAddress) remotes.Add(_node.AddressOf(node));
+        }
+
+        foreach (var (_, contact) in _contacts) remotes.Add(contact.Info.Node.Remote);
+        remotes.Remove(_settings.Self.Remote);
+        return remotes;
+    }
+
+    private bool AllHaveReplied() => !ContactPoints().Any(HasNotReplied);
+
+    private bool HasNotReplied(string remote) => remote != _settings.Self.Remote && !_answered.Contains(remote);
+
+    // Bootstrap
+
+    private void OnPropose(Propose message)
+    {
+        if (_phase != Phase.Asking && RemoteOf(message.Proposal.Proposer, message.Proposal) is { } remote) _bootstrap.On(message, remote);
+        AfterBootstrapMessage();
+    }
+
+    private void OnConfirmed(ProposalConfirmed message)
+    {
+        _bootstrap.On(message);
+        AfterBootstrapMessage();
+    }
+
+    private void OnConflict(ProposalConflict message)
+    {
+        _bootstrap.On(message);
+        AfterBootstrapMessage();
+    }
+
+    private void OnAbandon(AbandonProposal message)
+    {
+        _bootstrap.On(message, "");
+        // Only the sender's actor is known, not its node.
+        foreach (var (_, answer) in _bootstrap.Outbox) Sender.Tell(answer, Self);
+        _bootstrap.Outbox.Clear();
+    }
+
+    private void OnProposalRefused(ProposalRefused message)
+    {
+        _bootstrap.On(message);
+        AfterBootstrapMessage();
+    }
+
+    private void AfterBootstrapMessage()
+    {
+        Flush();
+        SettleIfCommitted();
+    }
+
+    private string? RemoteOf(Guid node, Proposal proposal) =>
+        _contacts.TryGetValue(node, out var contact) ? contact.Info.Node.Remote : proposal.Content.Find(node)?.Remote;
+
+    private void SettleIfCommitted()
+    {
+        if (_phase != Phase.Forming || Topology is not { } topology) return;
+        _phase = Phase.Settled;
+        Report("");
+        Context.Parent.Tell(new TopologyKnown(topology));
+    }
+
+    private void Flush()
+    {
+        foreach (var (remote, message) in _bootstrap.Outbox)
+            if (remote.Length > 0) At(remote).Tell(message, Self);
+        _bootstrap.Outbox.Clear();
+    }
+
+    // Topology
+
+    private TopologyContent? Topology => _bootstrap.Committed;
+
+    private void OnTopologyCommitted(TopologyCommitted message)
+    {
+        if (_phase == Phase.Asking) return;
+        if ((Topology is null || message.Content.IsNewerThan(Topology))
+            && _settings.Levels.Refusal("this node", message.Content.RequiredLevel) is { } otherLevel)
+        {
+            Refuse(otherLevel);
+        }
+        else if (Topology is null)
+        {
+            _bootstrap.On(message);
+            SettleIfCommitted();
+        }
+        else if (message.Content.IsNewerThan(Topology))
+        {
+            Context.Parent.Tell(new TopologyKnown(message.Content));
+        }
+    }
+
+    private void OnTopologyRequest()
+    {
+        if (Topology is { } topology) Sender.Tell(new TopologyCommitted(topology), Self);
+    }
+
+    /// <summary>Stores the topology actor's newer topology for the next start.</summary>
+    private void OnTopologyChanged(TopologyChanged message)
+    {
+        Store(message.Content);
+        Sender.Tell(new TopologyStored(Topology!.RequiredLevel, Topology.Nodes.Length), Self);
+    }
+
+    /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
+    private void Store(TopologyContent content)
+    {
+        try
+        {
+            _bootstrap.Keep(content);
+            _unstored = null;
+        }
+        catch (StorageFailedException e) when (e.IsTransient)
+        {
+            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {Cause}", e.Message);
+            _unstored = content;
+        }
+    }
+
+    /// <summary>The meta shard's leader resolves name conflicts, by whether the current holder is reachable.</summary>
+    private void OnAnnounce(Announce message)
+    {
+        if (_phase != Phase.Settled || message.ClusterId != Topology!.ClusterId) return;
+        if (Topology.HasLeft(message.Node.Id))
+        {
+            Sender.Tell(new AnnounceRefused($"node {message.Node.Id} was permanently removed from the cluster, and its id cannot be "
+                + "reused: move its data folder away and start with an empty one, as a new node"), Self);
+            return;
+        }
+
+        if ((message.Levels ?? FeatureRange.Unsaid).Refusal(message.Node.Name, Topology.RequiredLevel) is { } tooOld)
+        {
+            Sender.Tell(new AnnounceRefused(tooOld), Self);
+            return;
+        }
+
+        if (Topology.Find(message.Node.Id) == message.Node)
+        {
+            Sender.Tell(new TopologyCommitted(Topology), Self);
+            return;
+        }
+
+        var leader = _node.Shards?.Directory[ShardId.Meta].Leadership.Leader;
+        if (leader is null) return;
+        if (leader != _settings.Self.Id)
+        {
+            if (Topology.Find(leader.Value) is { } node && !message.Forwarded)
+                At(_node.AddressOf(node)).Tell(message with { Forwarded = true }, Sender);
+            return;
+        }
+
+        if (MayBeCopy(message.Node)) return;
+        long now = Now;
+        foreach (var holder in Topology.Nodes)
+        {
+            if (holder.Name != message.Node.Name || holder.Id == message.Node.Id) continue;
+            // A holder that runs under another name now has given this one up. One whose address the new node has does not run.
+            bool holds = holder.Id == _settings.Self.Id
+                ? _settings.Self.Name == holder.Name
+                : _contacts.TryGetValue(holder.Id, out var contact) && now - contact.At <= NameHeldMicros
+                    && contact.Info.Node.Name == holder.Name && contact.Info.Node.Remote != message.Node.Remote;
+            if (!holds) continue;
+            Sender.Tell(new AnnounceRefused($"the name {holder.Name} is in use by the running node {holder.Id} at {holder.Remote}: "
+                + "give this node another cluster.node-name"), Self);
+            return;
+        }
+
+        Context.ActorSelection($"/user/node/{TopologyActor.Name}").Tell(message, Sender);
+    }
+
+    private void OnAnnounceRefused(AnnounceRefused message)
+    {
+        if (Topology?.Find(_settings.Self.Id) is null) Refuse(message.Text);
+        else _log.Error("the cluster rejected this node's announcement: {Cause}", message.Text);
+    }
+
+    // Akka membership
+
+    private void FollowJoinRule(long now)
+    {
+        // A member that leaves is not Up any more, and would join again.
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null) return;
+        AnnounceIfMoved(now);
+        var topology = Topology!;
+        var joined = JoinedNodes(out _);
+        if (_join.MetaSuccessors(topology, joined.IsEmpty && _node.LeadsMeta, now) is { IsEmpty: false } members)
+            _node.MetaShard?.Tell(new OfferLeadership(members), Self);
+        var cluster = AkkaCluster.Get(Context.System);
+        var decision = _join.Decide(topology, joined, cluster.SelfMember.Status == MemberStatus.Joining, now);
+        if (decision.Step != JoinStep.Rebuild && now - _joinedAt < RejoinMicros) return;
+        switch (decision.Step)
+        {
+            case JoinStep.Join:
+                _joinedAt = now;
+                _log.Info("joining the Akka cluster at {Address}", decision.Address);
+                cluster.JoinSeedNodes([Address.Parse(decision.Address)]);
+                break;
+            case JoinStep.Form:
+                _joinedAt = now;
+                _log.Info("forming the Akka cluster");
+                cluster.JoinSeedNodes([cluster.SelfAddress]);
+                break;
+            case JoinStep.AskForGrants:
+                _join.OnAnswer(_settings.Self.Id, _join.OnRequest(_settings.Self.Id, "", now), now);
+                foreach (string remote in decision.Ask) At(remote).Tell(new GrantRequest(_settings.Self.Id, _settings.ProcessId), Self);
+                break;
+            case JoinStep.Rebuild:
+                End();
+                _node.Host.RebuildNeeded("the other nodes are in an Akka cluster that does not include this node");
+                break;
+            case JoinStep.Wait:
+                break;
+        }
+    }
+
+    /// <summary>Announces this node if its name or addresses differ from the topology.</summary>
+    private void AnnounceIfMoved(long now)
+    {
+        if (Topology!.Find(_settings.Self.Id) == _settings.Self || now - _announcedAt < AnnounceEveryMicros) return;
+        _announcedAt = now;
+        var message = new Announce(_settings.Self, Topology.ClusterId, Forwarded: false, _settings.Levels);
+        if (_node.LeadsMeta) Self.Tell(message, Self);
+        else
+            foreach (string remote in ContactPoints()) At(remote).Tell(message, Self);
+    }
+
+    private void OnGrantRequest(GrantRequest message)
+    {
+        if (_phase != Phase.Settled || Topology!.Find(message.Candidate) is null) return;
+        long now = Now;
+        JoinedNodes(out string formed);
+        if (formed.Length == 0) formed = _join.FormedElsewhere(Topology, now);
+        Sender.Tell(new GrantAnswer(_settings.Self.Id, _join.OnRequest(message.Candidate, formed, now), formed), Self);
+    }
+
+    private void OnGrantAnswer(GrantAnswer message)
+    {
+        if (_phase == Phase.Settled) _join.OnAnswer(message.Node, message.Granted, Now);
+    }
+
+    /// <summary>Nodes of the topology that are members of the Akka cluster that this one is in; empty if it is in none.</summary>
+    private ImmutableArray<Guid> JoinedNodes(out string formed)
+    {
+        formed = "";
+        if (_phase != Phase.Settled) return [];
+        var cluster = AkkaCluster.Get(Context.System);
+        if (!cluster.IsUp) return [];
+        formed = _settings.Self.Remote;
+        var joined = ImmutableArray.CreateBuilder<Guid>();
+        foreach (var member in cluster.State.Members)
+        {
+            string remote = member.Address.ToString();
+            foreach (var node in Topology!.Nodes)
+                if (node.Remote == remote) joined.Add(node.Id);
+        }
+
+        if (!joined.Contains(_settings.Self.Id)) joined.Add(_settings.Self.Id);
+        return joined.ToImmutable();
+    }
+
+    private ActorSelection At(string remote) => Context.ActorSelection($"{_node.InOwnScheme(remote)}/user/node/{Name}");
+
+    private void Report(string waiting)
+    {
+        if (_waiting == waiting) return;
+        _waiting = waiting;
+        _node.Host.Waiting(waiting);
+    }
+
+    private void Refuse(string line)
+    {
+        if (_ended) return;
+        End();
+        _node.Host.Refused(line);
+    }
+
+    private void End()
+    {
+        _ended = true;
+        Timers.CancelAll();
+    }
+
+    private enum Phase
+    {
+        Asking,
+        Forming,
+        Settled,
+    }
+
+    private sealed class Tick
+    {
+        public static readonly Tick Instance = new();
+    }
+}

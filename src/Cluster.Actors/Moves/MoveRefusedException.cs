@@ -1,4 +1,0 @@
-namespace Cluster.Actors.Moves;
-
-/// <summary>The move cannot succeed, and is cancelled with this reason.</summary>
-internal sealed class MoveRefusedException(string message) : Exception(message);

@@ -1,0 +1,195 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Cluster.Commands.Placement;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Slots.Changes;
+
+/// <summary>
+/// Streams a shard's committed changes from a replication slot, in LSN order and at least once. A consumer can resume at its slot on any
+/// node with a replica. Only one chunk is read ahead, so a slow consumer costs that chunk and the log its slot retains. Only a few
+/// consumers may hold a large chunk at a time.
+/// </summary>
+public sealed class ChangeFeed(NodeContext node, SlotClient slots)
+{
+    /// <summary>The chunk size. A larger record is returned whole.</summary>
+    private const int PieceBytes = 256 << 10;
+
+    private const int SmallPieceBytesMax = 512 << 10;
+    private const int LargePiecesMax = 3;
+
+    /// <summary>After this long without a change, the consumer gets an empty chunk.</summary>
+    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
+
+    /// <summary>A connected consumer keeps its slot active at least this often, even if it acknowledges nothing.</summary>
+    private static readonly TimeSpan SignOfLifeMax = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    private readonly SemaphoreSlim _largeTurns = new(LargePiecesMax);
+    private int _waiting;
+
+    /// <summary>Whether another reader waits until this piece is given back.</summary>
+    public bool IsWaitedFor(CommittedRecords piece) => piece.Length > SmallPieceBytesMax && Volatile.Read(ref _waiting) > 0;
+
+    /// <summary>
+    /// Streams changes after the slot's position or <paramref name="after"/>, whichever is later. Ends by cancellation or with a
+    /// <see cref="ChangeFeedException"/>, also when a move has replaced the shard.
+    /// </summary>
+    public async IAsyncEnumerable<Change> ReadAsync(
+        int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        await foreach (var records in ReadPiecesAsync(shard, slot, after, cancellation).ConfigureAwait(false))
+        {
+            var reader = new ChangeReader(records);
+            while (reader.TryNext(out var change)) yield return change;
+        }
+    }
+
+    /// <summary>
+    /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered.
+    /// </summary>
+    public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(
+        int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        after = Lsn.Max(after, await PlaceOf(shard, slot, cancellation).ConfigureAwait(false));
+        long seenAt = node.Time.GetTimestamp();
+        // The first read does not wait, so the consumer of an idle shard gets an immediate response.
+        for (var wait = TimeSpan.Zero; ;)
+        {
+            using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
+            if (records.Verdict == ReadVerdict.Unavailable) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+            if (records.Verdict == ReadVerdict.Damaged)
+                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
+                    $"the log of shard {shard} is damaged after LSN {after.Value} on this node, and no replica has supplied "
+                    + $"an intact copy: see this node's log, and continue on another node"), isTransient: true);
+            if (records.Verdict == ReadVerdict.Released)
+                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
+                    $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
+                    + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false);
+            (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
+            bool ends = after >= records.End;
+            if (ends && records.Length == 0) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
+            if (records.Length == 0 && wait > TimeSpan.Zero) await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
+            if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
+            yield return records;
+            records.Dispose();
+
+            if (ends) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
+            var interval = SignOfLife(shard, slot);
+            wait = interval < Quiet ? interval : Quiet;
+            if (node.Time.GetElapsedTime(seenAt) < interval) continue;
+            seenAt = node.Time.GetTimestamp();
+            if (await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false) is not null)
+                await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Acknowledges all changes through the LSN and releases their log. Returns an error or null. Idempotent.</summary>
+    public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
+        (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
+
+    /// <summary>Throws if this replica gets no new records. A sign of life waits for a leader, so an election ends no feed.</summary>
+    private async Task CheckCurrentAsync(int shard, string slot, CancellationToken cancellation)
+    {
+        if (node.Shards?.Directory[shard] is not { } cell || slots.Map.Is(shard, ShardLife.Gone)) return;
+        if (cell.Resync is not null) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        if (cell.Leadership.Leader is not null) return;
+        string? error = await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false);
+        if (error is null || SlotErrors.IsSealed(error) || cell.Leadership.Leader is not null) return;
+        throw new ChangeFeedException(
+            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})", isTransient: true);
+    }
+
+    /// <summary>A quarter of the idle limit, because a sign that is due may wait as long again for the end of a read.</summary>
+    private TimeSpan SignOfLife(int shard, string name)
+    {
+        if (node.Shards is not { } shards) return SignOfLifeMax;
+        var policy = shards.SlotPolicies.Current;
+        var own = shards.Directory[shard].Slots.Slots.FirstOrDefault(status => status.Slot.Name == name);
+        long limit = (own is null ? policy.Others : policy.LimitsOf(own.Slot)).IdleMicros;
+        return limit > 0 && limit / 4 < SignOfLifeMax.TotalMicroseconds ? TimeSpan.FromMicroseconds(limit / 4) : SignOfLifeMax;
+    }
+
+    /// <summary>A large chunk holds a semaphore permit, which the caller releases.</summary>
+    private async Task<CommittedRecords> ReadPieceAsync(int shard, ReadRecords request, CancellationToken cancellation)
+    {
+        var records = await Ask<CommittedRecords>(shard, request, cancellation).ConfigureAwait(false);
+        if (records.Length <= SmallPieceBytesMax || await _largeTurns.WaitAsync(0, cancellation).ConfigureAwait(false)) return records;
+        records.Dispose();
+        Interlocked.Increment(ref _waiting);
+        try
+        {
+            await _largeTurns.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waiting);
+        }
+
+        CommittedRecords? again = null;
+        try
+        {
+            return again = await Ask<CommittedRecords>(shard, request, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (again is not { Length: > SmallPieceBytesMax }) _largeTurns.Release();
+        }
+    }
+
+    /// <summary>The last record that the slot does not need, as its leader knows it.</summary>
+    private async Task<Lsn> PlaceOf(int shard, string name, CancellationToken cancellation)
+    {
+        var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
+        if (SlotErrors.IsSealed(reply.Error)) throw await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false);
+        if (reply.Error is { } error) throw ChangeFeedException.Of(error);
+        return new Lsn(reply.Restart - 1);
+    }
+
+    /// <summary>Names the children only when the topology has the move's end. They are open then, and of no cancelled move.</summary>
+    private async Task<ChangeFeedException> EndOfAsync(int shard, Lsn through, CancellationToken cancellation)
+    {
+        try
+        {
+            while (node.Topology is { } topology && topology.Content.Map.Is(shard, ShardLife.Serving))
+                await node.TopologyNewerThanAsync(topology.Epoch).WaitAsync(Patience, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return new($"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", isTransient: true);
+        }
+
+        var map = slots.Map;
+        var children = map.ChildrenOf(shard);
+        string text = children.IsEmpty
+            ? $"shard {shard} belonged to a move that was cancelled, and never had changes"
+            : $"the changes of shard {shard} have ended, because a move has replaced it: continue in shard {string.Join(", ", children)}";
+        return new(text, isTransient: false)
+        {
+            Children = children, Parents = [.. children.SelectMany(child => map.ParentsOf(child)).Distinct().Order()], Through = through,
+        };
+    }
+
+    private async Task<T> Ask<T>(int shard, object request, CancellationToken cancellation)
+    {
+        if (node.ShardActor(shard, out var ended) is not { } actor) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, ended);
+        try
+        {
+            return await actor.Ask<T>(request, Patience, either.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is AskTimeoutException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        {
+            throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A retired shard is dropped once its slots have passed its end, also while somebody reads it.</summary>
+    private async Task<ChangeFeedException> UnavailableAsync(int shard, CancellationToken cancellation) =>
+        slots.Map.Is(shard, ShardLife.Gone)
+            ? await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false)
+            : new(string.Create(CultureInfo.InvariantCulture,
+                $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
+}

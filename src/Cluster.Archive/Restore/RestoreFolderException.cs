@@ -1,0 +1,4 @@
+namespace Cluster.Storage.Archive.Restore;
+
+/// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>
+public sealed class RestoreFolderException(string message) : StorageException(message);

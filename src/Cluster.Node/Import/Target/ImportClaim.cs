@@ -1,0 +1,212 @@
+using System.Text.Json.Serialization;
+using Cluster.Commands.Placement;
+
+namespace Cluster.Node.Import.Target;
+
+/// <summary>An import of commands that has begun and not finished. The first shard stores it as JSON (docs/formats/import.md).</summary>
+/// <param name="Source">A path or HOST:PORT; null if there is no such import.</param>
+/// <param name="Owned">A bit for each database that mirrors the source, and bit 16 for the functions.</param>
+internal readonly record struct ImportRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing)
+{
+    /// <summary>The first finding of <see cref="CombinedKeys"/>, for the importer that finishes the move.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Objection { get; init; }
+}
+
+/// <summary>
+/// The right to import, which one process has at a time (docs/design/import.md).
+/// Invariant: commands run, and keys are held or cleared, only in databases that the stored record owns.
+/// </summary>
+internal sealed class ImportClaim : IDisposable
+{
+    public const int Functions = Databases.Count;
+
+    public const int FirstLane = ImportCommands.FirstLane;
+
+    private readonly Func<ImportRecord, bool> _mayContinue;
+    private readonly ImportRecord _found;
+    private readonly ImportOptions _options;
+    private readonly Lock _lock = new();
+    private BatchWriter<ImportRecord>? _record;
+    private volatile int _owned;
+
+    /// <param name="mayContinue">Asked about an unfinished import, before that is fenced.</param>
+    /// <param name="waits">It only reads until <see cref="Take"/>.</param>
+    public ImportClaim(TargetCluster cluster, ImportOptions options, Func<ImportRecord, bool> mayContinue, bool waits = false)
+    {
+        (Cluster, _options, _mayContinue) = (cluster, options, mayContinue);
+        using var link = new TargetLink(cluster);
+        _found = BatchWriter<ImportRecord>.NoteIn(link.Call("IMPORT.STATE", "", 0)); // The empty name has hash slot 0.
+        Adopt();
+        Shards = TargetShard.FindAll(cluster);
+        Map = TargetShard.MapOf(Shards);
+        if (!waits) Take();
+    }
+
+    public bool IsTaken => _record is not null;
+
+    public TargetCluster Cluster { get; }
+
+    public string Token { get; } = Guid.NewGuid().ToString("N");
+
+    public TargetShard[] Shards { get; }
+
+    /// <summary>Gives indexes of <see cref="Shards"/>.</summary>
+    public ShardMap Map { get; }
+
+    public ImportRecord Record => _record?.Note ?? _found;
+
+    public IEnumerable<int> OwnedDatabases => Enumerable.Range(0, Databases.Count).Where(Owns);
+
+    public bool Owns(int database) => (_owned & (1 << database)) != 0;
+
+    /// <summary>Fences every other importer, and reads the record again.</summary>
+    public void Take()
+    {
+        if (IsTaken) return;
+        using var link = new TargetLink(Cluster);
+        foreach (var shard in Shards) shard.Claim(link, Token);
+        _record = new BatchWriter<ImportRecord>(Cluster, Shards[0], Token, cell: 0);
+        Adopt();
+    }
+
+    /// <summary>Stores and reports the first objection. Any thread.</summary>
+    public void Object(string objection)
+    {
+        if (Record.Objection is not null) return;
+        lock (_lock) Store(Record with { Objection = objection });
+        _options.Log.Say($"warning: {objection}");
+    }
+
+    /// <summary>Fails if the import may not empty those databases, or if another has taken over. It changes nothing.</summary>
+    public void CheckCopy(IEnumerable<int> databases)
+    {
+        foreach (int database in databases) BitOfFree(database);
+        if (IsTaken) Store(Record);
+    }
+
+    /// <summary>Voids all positions, and then empties what the import owns.</summary>
+    /// <param name="databases">Those that the source is known to use.</param>
+    /// <param name="keepsOwned">The caller replaces or deletes every key that an earlier copy has left.</param>
+    public void BeginCopy(string source, string layout, IEnumerable<int> databases, bool keepsOwned = false)
+    {
+        int owned = _owned, kept = keepsOwned ? owned : 0;
+        foreach (int database in databases) owned |= BitOfFree(database);
+        Store(new ImportRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false) { Objection = Record.Objection });
+        Clear(Enumerable.Range(0, Functions + 1).Where(database => (owned & ~kept & (1 << database)) != 0));
+    }
+
+    /// <summary>Pins every shard, and stores the name of a new copy there. It stays until the shard evicts a key.</summary>
+    public Guid Seal()
+    {
+        Pin(isPinned: true);
+        var copy = Guid.NewGuid();
+        using var lane = new Lane(this, ImportCommands.SealCell);
+        lane.Save(new SourcePosition { Copy = copy });
+        return copy;
+    }
+
+    public bool IsSealed(Guid copy)
+    {
+        using var lane = new Lane(this, ImportCommands.SealCell);
+        return Array.TrueForAll(lane.Shards, shard => shard.Note.Copy == copy);
+    }
+
+    /// <summary>Allows resharding again, and fails unless the copy, if there is one, is still sealed.</summary>
+    public void End(Guid? copy)
+    {
+        bool isIntact = copy is null || IsSealed(copy.Value);
+        Pin(isPinned: false);
+        if (isIntact) return;
+        throw new ImportException("the import has ended, but keys were evicted or replaced meanwhile: "
+            + "set maxmemory-policy to noeviction, and import again with --flush") { IsFinal = true };
+    }
+
+    /// <summary>Must precede the first change of a database. Any thread.</summary>
+    public void Own(int database)
+    {
+        if (Owns(database)) return;
+        lock (_lock)
+        {
+            if (Owns(database)) return;
+            int bit = BitOfFree(database);
+            if (_options.Flushes) Clear([database]);
+            Store(Record with { Owned = _owned | bit });
+        }
+    }
+
+    /// <summary>Once a key may have expired, no command of the source may follow. So that is stored first.</summary>
+    public void Finish()
+    {
+        Store(Record with { IsFinishing = true });
+        using var lane = new Lane(this, FirstLane - 1);
+        foreach (int database in OwnedDatabases) lane.Release(database);
+        var ended = Record;
+        Store(default);
+        End(ended.Source is null ? null : ended.Copy);
+    }
+
+    /// <summary>For a FUNCTION command that may be repeated. It cannot be a step, so the token is checked first.</summary>
+    /// <returns>False if the cluster answers with the harmless error.</returns>
+    public bool TryChangeFunctions(string? harmless, params ReadOnlySpan<object> command)
+    {
+        lock (_lock) Store(Record);
+        using var link = new TargetLink(Cluster);
+        var reply = link.Try(["FUNCTION", .. command]);
+        return !reply.IsError || (harmless is not null && reply.Text.Contains(harmless, StringComparison.Ordinal)
+            && reply.Text.StartsWith("ERR Library", StringComparison.Ordinal)
+            ? false
+            : throw new ImportException($"the cluster refuses a library of functions: {reply.Text.TrimEnd('.')}"));
+    }
+
+    public void Dispose() => _record?.Dispose();
+
+    private void Adopt()
+    {
+        _owned = Record.Owned;
+        if (Record.Source is null || _mayContinue(Record)) return;
+        string with = Record.Map switch { "" => "", [' ', ..] => " with", _ => " with --db " };
+        throw new NodeRefusedException($"the import of {Record.Source}{with}{Record.Map} is "
+            + "unfinished: run it again, or end it where it is with `cluster import --finish`");
+    }
+
+    /// <summary>A move would leave the positions and the record behind, and held keys would never expire.</summary>
+    private void Pin(bool isPinned)
+    {
+        using var link = new TargetLink(Cluster);
+        foreach (var shard in Shards)
+        {
+            link.Database = shard.Database;
+            link.Call("IMPORT.PIN", shard.Tag, Token, isPinned ? 1 : 0);
+        }
+    }
+
+    private int BitOfFree(int database)
+    {
+        using var reader = new ClusterReader(Cluster);
+        if (Owns(database) || _options.Flushes || (database == Functions ? reader.Libraries().Count == 0 : !reader.Scan(database).Any()))
+            return 1 << database;
+        throw new NodeRefusedException(database == Functions
+            ? "both sides have functions, and the source's commands could change the cluster's. --flush deletes those first"
+            : $"database {database} of the cluster has keys, but the import needs it to itself. "
+                + "--db FROM:TO chooses another, and --flush deletes all its keys first");
+    }
+
+    private void Clear(IEnumerable<int> databases)
+    {
+        using var lane = new Lane(this, FirstLane - 1);
+        foreach (int database in databases)
+        {
+            if (database == Functions) TryChangeFunctions(harmless: null, "FLUSH");
+            else lane.Clear(database);
+        }
+    }
+
+    private void Store(ImportRecord record)
+    {
+        _record!.Note = record;
+        _record.Cut();
+        _record.Wait();
+        _owned = record.Owned;
+    }
+}

@@ -1,0 +1,207 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using System.Text.Json;
+using Cluster.Node.Configuration;
+using Cluster.Server.PageLogs;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>A node has understood an HTTP request and answered with an error, which is the message.</summary>
+internal sealed class ApiErrorException(string error) : Exception(error);
+
+/// <summary>
+/// How every verb reaches a running node: addresses, TLS and credentials for both of its ports. Credentials come from the environment,
+/// because every user of the machine can see a command line. A node that is unreachable or refuses is a <see cref="NodeRefusedException"/>.
+/// </summary>
+internal static class AdminClient
+{
+    public const string SecretVariable = "CLUSTER_SECRET", UserVariable = "CLUSTER_USER", PasswordVariable = "CLUSTER_PASSWORD";
+    public const string TlsScheme = "tls://";
+
+    /// <param name="address">The value of --at: HOST:PORT or a URL, of either port.</param>
+    public static Uri UrlOf(string address)
+    {
+        string text = address.Trim().TrimEnd('/').Replace(TlsScheme, "https://", StringComparison.Ordinal);
+        return Uri.TryCreate($"{(text.Contains("://") ? "" : "http://")}{text}/", UriKind.Absolute, out var url)
+            && url.Scheme is "http" or "https"
+                ? url
+                : throw new NodeRefusedException($"--at or --http: expected HOST:PORT or https://HOST:PORT, got '{address}'");
+    }
+
+    /// <exception cref="ApiErrorException">The node has sent an error in place of the document.</exception>
+    public static async Task<T> AskAsync<T>(Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation)
+    {
+        using var client = OpenHttp(node, patience, followsRedirects: true);
+        try
+        {
+            using var request = new HttpRequestMessage(method, target.TrimStart('/'));
+            using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
+            byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
+            // A conflict lists the outcome of each shard.
+            if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict) return ApiJson.Read<T>(body);
+            throw response.StatusCode switch
+            {
+                HttpStatusCode.Unauthorized when Environment.GetEnvironmentVariable(UserVariable)?.Contains(':') == true =>
+                    Refusal($"needs credentials, and HTTP's Basic scheme cannot carry the colon in {UserVariable}: use another name"),
+                HttpStatusCode.Unauthorized =>
+                    Refusal($"needs a valid {UserVariable} and {PasswordVariable}, or the cluster's shared secret in {SecretVariable}"),
+                HttpStatusCode.NotFound => Refusal("is no node, or one of an older release, for which `cluster placement` lists the nodes"),
+                _ when body is [(byte)'{', ..] => new ApiErrorException(ApiJson.Read<ApiError>(body).Error),
+                var status => Refusal($"answers HTTP {(int)status}: {ErrorOf(body)}"),
+            };
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException
+            && !cancellation.IsCancellationRequested)
+        {
+            throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}. "
+                + "--at takes an address from the ready line of a running node, with https:// for TLS");
+        }
+
+        Exception Refusal(string cause) => new NodeRefusedException($"the server at {node.Authority} {cause}");
+    }
+
+    /// <summary>The routes report errors as JSON. The guards and proxies report plain text.</summary>
+    public static string ErrorOf(byte[] body)
+    {
+        try
+        {
+            return ApiJson.Read<ApiError>(body).Error;
+        }
+        catch (JsonException)
+        {
+            return Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
+        }
+    }
+
+    /// <summary>A client for one database or bucket. Its base address is the route, the name and a slash.</summary>
+    /// <param name="url">cluster://HOST:PORT/NAME, or the HTTP URL.</param>
+    /// <exception cref="SettingsException">The URL is malformed.</exception>
+    public static HttpClient OpenNamed(string url, string route, TimeSpan patience)
+    {
+        if (Uri.TryCreate(url, UriKind.Absolute, out var uri)
+            && uri is { Scheme: "cluster" or "http" or "https", Port: > 0, UserInfo: "", Query: "", Fragment: "", AbsolutePath: var path }
+            && (path.StartsWith(route + "/", StringComparison.Ordinal) ? path[route.Length..] : path).Trim('/') is var name
+            && PageLogName.IsValid(name))
+        {
+            string scheme = uri.Scheme == "https" ? "https" : "http";
+            return OpenHttp(new Uri($"{scheme}://{uri.Authority}{route}/{name}/"), patience, followsRedirects: false);
+        }
+
+        throw new SettingsException($"expected cluster://HOST:PORT/NAME, with a port of a node and a name of {PageLogName.Rule}");
+    }
+
+    /// <param name="address">HOST:PORT or tls://HOST:PORT of either port, or the URL of the HTTP port.</param>
+    /// <param name="option">The option that gave the address, for error messages.</param>
+    public static async Task<RespChannel> OpenRespAsync(string address, string option, CancellationToken cancellation) =>
+        (await ReachAsync(address, option, cancellation).ConfigureAwait(false)).Channel;
+
+    /// <summary>Ends the effect of cluster.resp.readonly. If the user may not do that, a reader refuses the writes.</summary>
+    public static void EndReadOnly(RespChannel channel) => channel.Ask("READWRITE");
+
+    /// <summary>Checks an address and the credentials. Returns that of the client port, whose scheme holds for all nodes.</summary>
+    public static async Task<string> FindClientPortAsync(string address, string option, CancellationToken cancellation)
+    {
+        var (channel, found) = await ReachAsync(address, option, cancellation).ConfigureAwait(false);
+        channel.Dispose();
+        return found;
+    }
+
+    private static async Task<(RespChannel Channel, string At)> ReachAsync(string address, string option, CancellationToken cancellation)
+    {
+        bool isUrl = address.StartsWith("http://", StringComparison.Ordinal) || address.StartsWith("https://", StringComparison.Ordinal);
+        string named = isUrl ? AddressOf(UrlOf(address)) : address;
+        if (await TryOpenRespAsync(named, option, cancellation).ConfigureAwait(false) is { } direct) return (direct, named);
+        return await NodePorts.OtherAsync(UrlOf(address), wantsClientPort: true, cancellation).ConfigureAwait(false) is { } other
+            && await TryOpenRespAsync(AddressOf(other), option, cancellation).ConfigureAwait(false) is { } found
+                ? (found, AddressOf(other))
+                : throw new NodeRefusedException(
+                    "that is an HTTP port: write https:// if it needs TLS, or name the client port (resp= in the ready line)");
+
+        static string AddressOf(Uri url) => $"{(url.Scheme == "https" ? TlsScheme : "")}{url.Host}:{url.Port}";
+    }
+
+    /// <summary>Null if an HTTP server answers.</summary>
+    private static async Task<RespChannel?> TryOpenRespAsync(string address, string option, CancellationToken cancellation)
+    {
+        string place = address.StartsWith(TlsScheme, StringComparison.Ordinal) ? address[TlsScheme.Length..] : address;
+        int colon = place.LastIndexOf(':');
+        if (colon <= 0 || place.Contains('/') || !ushort.TryParse(place.AsSpan(colon + 1), out ushort port))
+            throw new NodeRefusedException(
+                $"{option}: expected HOST:PORT or tls://HOST:PORT (see resp= in a node's ready line), got '{address}'");
+        RespChannel? channel = null;
+        try
+        {
+            string host = place[..colon].Trim('[', ']');
+            channel = new(await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, cancellation).ConfigureAwait(false));
+            var signingIn = Task.Run(() => TrySignIn(channel, Environment.GetEnvironmentVariable(PasswordVariable)), cancellation);
+            if (await signingIn.WaitAsync(cancellation).ConfigureAwait(false)) return channel;
+            channel.Dispose();
+            return null;
+        }
+        catch (Exception e)
+        {
+            channel?.Dispose();
+            if (e is AuthenticationException)
+                throw new NodeRefusedException($"the certificate of {address} is not trusted: "
+                    + $"set the environment variable SSL_CERT_FILE to its CA certificate ({e.Message})");
+            if (e is not (SocketException or IOException)) throw;
+            string hint = channel is not null && place == address ? $"; if the node uses TLS, write {TlsScheme}{address}" : "";
+            throw new NodeRefusedException(
+                $"no node answers at {address} ({e.Message}): specify a running node with {option} HOST:PORT{hint}");
+        }
+    }
+
+    /// <summary>Detects a missing or wrong password now, not after hours of work. False if an HTTP server answers.</summary>
+    public static bool TrySignIn(RespChannel channel, string? password)
+    {
+        // The password must not go to a port that speaks HTTP or expects TLS.
+        string answer = channel.Send(["PING"]).TrimStart('-');
+        if (answer.StartsWith("HTTP/", StringComparison.Ordinal)) return false;
+        string[]? command = Environment.GetEnvironmentVariable(UserVariable) is { Length: > 0 } user ? ["AUTH", user, password ?? ""]
+            : string.IsNullOrEmpty(password) ? null : ["AUTH", password];
+        // Other errors are harmless: the node may need no password, or may still be opening its shards.
+        if (command is not null) answer = channel.Send(command).TrimStart('-');
+        bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
+        // Surrounding white space may be part of the password, or the line ending of the file it was read from.
+        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, trimmed);
+        if (isWrong || answer.StartsWith("NOAUTH", StringComparison.Ordinal))
+            throw new NodeRefusedException($"{answer} Set the environment variable {PasswordVariable} to "
+                + (command is [_, var name, _] ? $"the password of the user {name}" : "the client password (cluster.resp.password)"));
+        return true;
+    }
+
+    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects) =>
+        new(new HttpPortHandler(new CredentialsHandler(NewTransport(followsRedirects), Environment.GetEnvironmentVariable)))
+        {
+            BaseAddress = root, Timeout = patience,
+        };
+
+    public static SocketsHttpHandler NewTransport(bool followsRedirects)
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = followsRedirects };
+        handler.ConnectCallback = (context, cancellation) =>
+        {
+            var url = context.InitialRequestMessage.RequestUri!;
+            return ConnectAsync(url.IdnHost, url.Port, hasTls: url.Scheme == "https", mayBeProxy: true, cancellation);
+        };
+        return handler;
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(string host, int port, bool hasTls, bool mayBeProxy, CancellationToken cancellation)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
+            var plain = new NetworkStream(socket, ownsSocket: true);
+            return hasTls ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy).ConfigureAwait(false) : plain;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

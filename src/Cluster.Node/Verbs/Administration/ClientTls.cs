@@ -1,0 +1,51 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>The command line's side of TLS. The node's certificate needs a trusted authority and the expected name.</summary>
+internal static class ClientTls
+{
+    public const string NameVariable = "CLUSTER_TLS_NAME";
+
+    /// <summary>The name that nodes share in the shipped example. No public authority may issue a name below .internal.</summary>
+    private const string SharedName = "cluster.internal";
+
+    /// <param name="mayBeProxy">The host's own name is accepted even if the nodes have another.</param>
+    /// <exception cref="NodeRefusedException">The certificate has another name.</exception>
+    /// <exception cref="AuthenticationException">The certificate is not trusted.</exception>
+    public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation, bool mayBeProxy = false)
+    {
+        string? given = Environment.GetEnvironmentVariable(NameVariable) is { Length: > 0 } name ? name : null;
+        string? otherName = null, distrust = null;
+        var secured = new SslStream(stream, leaveInnerStreamOpen: false, (_, certificate, chain, errors) =>
+        {
+            if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+                distrust = string.Join(", ", (chain?.ChainStatus ?? []).Select(status => status.StatusInformation.Trim()));
+            if (errors != SslPolicyErrors.RemoteCertificateNameMismatch || certificate is not X509Certificate2 shown)
+                return errors == SslPolicyErrors.None;
+            if (given is null && shown.MatchesHostname(SharedName, allowWildcards: false)) return true;
+            if (given is not null && mayBeProxy && shown.MatchesHostname(given)) return true;
+            otherName = shown.GetNameInfo(X509NameType.DnsName, forIssuer: false);
+            return false;
+        });
+        try
+        {
+            var options = new SslClientAuthenticationOptions { TargetHost = mayBeProxy ? host : given ?? host };
+            await secured.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+            return secured;
+        }
+        catch (Exception e)
+        {
+            await secured.DisposeAsync().ConfigureAwait(false);
+            if (e is not AuthenticationException || (otherName ?? distrust) is null) throw;
+            if (distrust is not null)
+                throw new AuthenticationException(
+                    $"the certificate of {host} is not trusted: {distrust}. For a private authority, set SSL_CERT_FILE to its certificate");
+            throw new NodeRefusedException(
+                $"the certificate of {host} is for '{otherName}', not for '{given ?? host}'; nothing was sent. "
+                + $"Set the environment variable {NameVariable} to the name in your nodes' certificates");
+        }
+    }
+}

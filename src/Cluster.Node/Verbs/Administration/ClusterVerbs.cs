@@ -1,0 +1,77 @@
+using System.CommandLine;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>
+/// `replace NODE`, `forget NODE`, `role`, `rebalance`, `placement` and `level [raise]`: send the CLUSTER command of the same name to the
+/// node given by `--at`.
+/// </summary>
+internal static class ClusterVerbs
+{
+    public static IEnumerable<Command> Create()
+    {
+        yield return DrainVerb.Create(Node());
+        yield return OfNode("replace",
+            "Re-creates an unreachable node's replicas on other nodes, without waiting for cluster.replace-after.");
+        yield return OfNode("forget", "Permanently removes an empty node from the cluster. Its data folder cannot be used again.");
+        yield return CreateRole();
+        yield return Simple("rebalance", "Returns manually placed shards to automatic placement.", "CLUSTER", "REBALANCE");
+        yield return Simple("placement", "Shows each node's replicas and the moves in progress.", "CLUSTER", "PLACEMENT");
+        yield return CreateLevel();
+    }
+
+    private static Command CreateLevel()
+    {
+        var command = Simple("level", "Shows the cluster's feature level and the levels that each node supports.", "CLUSTER", "LEVEL");
+        command.Add(Simple("raise", "Raises the feature level to the highest that all nodes support. This cannot be undone: "
+            + "older builds are then rejected.",
+            "CLUSTER", "LEVEL", "RAISE"));
+        return command;
+    }
+
+    private static Command CreateRole()
+    {
+        var node = Node();
+        var role = new Argument<string>("ROLE") { Description = "voter or reader." }.AcceptOnlyFromAmong("voter", "reader");
+        var databases = new Option<string>("--databases")
+        {
+            Description = "A reader follows only the shards of these databases, such as 0,3.", HelpName = "LIST",
+        };
+        var command = Simple("role", "Makes a reader a voter, or a voter a reader. `cluster placement` shows the progress.", parsed =>
+        {
+            string[] listed = parsed.GetValue(databases)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+            if (listed is not [] && parsed.GetValue(role) == "voter") throw new NodeRefusedException("--databases is only for a reader");
+            return ["CLUSTER", "ROLE", parsed.GetValue(node)!, parsed.GetValue(role)!, .. listed];
+        });
+        command.Add(node);
+        command.Add(role);
+        command.Add(databases);
+        return command;
+    }
+
+    private static Command OfNode(string verb, string description)
+    {
+        var node = Node();
+        var command = Simple(verb, description, parsed => ["CLUSTER", verb.ToUpperInvariant(), parsed.GetValue(node)!]);
+        command.Add(node);
+        return command;
+    }
+
+    private static Command Simple(string verb, string description, params string[] order) => Simple(verb, description, _ => order);
+
+    private static Command Simple(string verb, string description, Func<ParseResult, string[]> orderOf)
+    {
+        var at = SharedOptions.At();
+        var command = new Command(verb, description) { at };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            string[] order = orderOf(parsed);
+            using var client = await AdminClient.OpenRespAsync(parsed.GetValue(at)!, "--at", cancellation).ConfigureAwait(false);
+            parsed.InvocationConfiguration.Output.WriteLine(client.Call(order).TrimEnd());
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Argument<string> Node() => new("NODE") { Description = "Name or id of the node." };
+}

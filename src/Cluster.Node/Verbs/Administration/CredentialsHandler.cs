@@ -1,0 +1,55 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>Adds the credentials of the environment to a request. If the node refuses them all, the first refusal is the reply.</summary>
+internal sealed class CredentialsHandler(HttpMessageHandler inner, Func<string, string?> variable) : DelegatingHandler(inner)
+{
+    private bool _wasChallenged;
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage? refusal = null;
+        var url = request.RequestUri;
+        string?[] pairs = Pairs();
+        // Credentials cross a network in plain text only if the port asks for them. It may need none, or refuse plain HTTP.
+        if (!_wasChallenged && pairs is not [null] && url is { Scheme: "http", IsLoopback: false })
+        {
+            request.Headers.ExpectContinue = request.Content is not null;
+            var anonymous = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            if (anonymous.StatusCode != HttpStatusCode.Unauthorized) return anonymous;
+            anonymous.Dispose();
+            _wasChallenged = true;
+        }
+
+        foreach (string? pair in pairs.Distinct())
+        {
+            request.RequestUri = url; // Credentials never follow a redirect.
+            // Basic carries any characters. A bearer token does not.
+            request.Headers.Authorization =
+                pair is null ? null : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(pair)));
+            var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            if (response.StatusCode is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden))
+            {
+                refusal?.Dispose();
+                return response;
+            }
+
+            if (refusal is null) refusal = response;
+            else response.Dispose();
+        }
+
+        return refusal!;
+    }
+
+    private string?[] Pairs()
+    {
+        if (variable(AdminClient.SecretVariable) is { Length: > 0 } secret) return [":" + secret.Trim()];
+        if (variable(AdminClient.PasswordVariable) is not { Length: > 0 } password) return [null];
+        string? user = variable(AdminClient.UserVariable);
+        // White space may be the line ending of a file. A user without HTTP rights can still use a port that needs no credentials.
+        return [$"{user}:{password}", $"{user}:{password.Trim()}", null];
+    }
+}

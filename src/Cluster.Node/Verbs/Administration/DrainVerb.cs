@@ -1,0 +1,131 @@
+using System.CommandLine;
+using Cluster.Server.Http.Health;
+using Cluster.Shards.Resharding.Planning;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>`drain NODE`: says what it costs, and prints progress until the node is empty. An interruption does not stop it.</summary>
+internal static class DrainVerb
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A drain without progress for this long may be blocked. A hint is printed once per period.</summary>
+    private static readonly TimeSpan Still = TimeSpan.FromSeconds(30);
+
+    public static Command Create(Argument<string> node)
+    {
+        var at = SharedOptions.At();
+        var cancel = new Option<bool>("--cancel") { Description = "Cancels the drain. Rebalancing then moves replicas back to the node." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what the drain would cost, and changes nothing." };
+        var keep = new Option<bool>("--keep-copies") { Description = "Refuses the drain if a shard would be left with fewer copies." };
+        var command = new Command("drain",
+            "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel, dryRun, keep };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var (address, name) = (parsed.GetValue(at)!, parsed.GetValue(node)!);
+            var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+            var (cancels, isDry, keeps) = (parsed.GetValue(cancel), parsed.GetValue(dryRun), parsed.GetValue(keep));
+            if (cancels && (isDry || keeps)) throw new NodeRefusedException("--cancel goes with neither --dry-run nor --keep-copies");
+            if (isDry || keeps)
+            {
+                // Asked first, because an older node would ignore the parameter of the order.
+                var cost = await AskAsync<DrainCost>(HttpMethod.Get, address, name, cancellation).ConfigureAwait(false);
+                Write(cost, output);
+                if (keeps && cost.LowersCopies) throw new NodeRefusedException($"{name} is not drained, because shards would lose a copy");
+                if (isDry) return ExitCode.Ok;
+            }
+
+            using var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false);
+            if (keeps) await AskAsync<object>(HttpMethod.Post, address, name, cancellation).ConfigureAwait(false);
+            else
+            {
+                string[] warnings = cancels ? [] : await WarningsAsync(address, name, cancellation).ConfigureAwait(false);
+                output.WriteLine(client.Call(cancels ? ["CLUSTER", "DRAIN", name, "CANCEL"] : ["CLUSTER", "DRAIN", name]));
+                foreach (string warning in warnings) errors.WriteLine($"warning: {warning}");
+            }
+
+            return cancels ? ExitCode.Ok : await WatchAsync(client, name, output, cancellation).ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private static void Write(DrainCost cost, TextWriter output)
+    {
+        TextTable.Write(output,
+        [
+            ["leaders to move", $"{cost.Leaders}"], ["replicas to remove", $"{cost.Replicas}"],
+            ["data to copy", MoveCost.SizeText(cost.Bytes)], ["copies afterwards", $"{cost.Copies}"],
+            ["failures to spare afterwards", $"{cost.Spare}"],
+        ]);
+        foreach (string warning in cost.Warnings) output.WriteLine($"warning: {warning}");
+    }
+
+    /// <summary>A plain drain needs only the client port, and works with older nodes.</summary>
+    private static async Task<string[]> WarningsAsync(string address, string name, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await AskAsync<DrainCost>(HttpMethod.Get, address, name, cancellation).ConfigureAwait(false)).Warnings;
+        }
+        catch (NodeRefusedException e)
+        {
+            return [$"Shards lose a copy if no other node can take it. That could not be checked: {e.Message}"];
+        }
+    }
+
+    private static async Task<T> AskAsync<T>(HttpMethod method, string address, string name, CancellationToken cancellation)
+    {
+        string target = $"{DrainEndpoint.Path}?node={Uri.EscapeDataString(name)}{(method == HttpMethod.Post ? "&keep-copies=true" : "")}";
+        try
+        {
+            return await AdminClient.AskAsync<T>(AdminClient.UrlOf(address), method, target, Patience, cancellation).ConfigureAwait(false);
+        }
+        catch (ApiErrorException e)
+        {
+            throw new NodeRefusedException(e.Message);
+        }
+    }
+
+    private static async Task<int> WatchAsync(RespChannel client, string name, TextWriter output, CancellationToken cancellation)
+    {
+        string last = "";
+        long since = 0;
+        using var timer = new PeriodicTimer(Look);
+        try
+        {
+            do
+            {
+                string text = client.Call(["CLUSTER", "PLACEMENT", name]);
+                string line = text.Split('\n', 2)[0].TrimEnd();
+                if (line == last)
+                {
+                    if (since == 0 || TimeProvider.System.GetElapsedTime(since) < Still) continue;
+                    since = 0;
+                    output.WriteLine("no progress for 30 s: a large replica is being copied, or a node is down. "
+                        + "`cluster placement` shows unreachable nodes and the number of shards without a leader");
+                    continue;
+                }
+
+                output.WriteLine(last = line);
+                since = TimeProvider.System.GetTimestamp();
+                if (!line.Contains("duty=draining", StringComparison.Ordinal))
+                {
+                    output.WriteLine($"the drain of {name} was cancelled");
+                    return ExitCode.Failed;
+                }
+
+                if (!line.Contains(" replicas=0 ", StringComparison.Ordinal)) continue;
+                output.WriteLine($"{name} is empty: stop it, or remove it permanently with `cluster forget {name}`");
+                return ExitCode.Ok;
+            }
+            while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false));
+        }
+        catch (OperationCanceledException)
+        {
+            output.WriteLine($"the drain continues: watch it with `cluster placement`, or cancel it with `cluster drain {name} --cancel`");
+        }
+
+        return ExitCode.Interrupted;
+    }
+}

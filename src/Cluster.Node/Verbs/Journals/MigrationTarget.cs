@@ -1,0 +1,107 @@
+using Akka.Persistence.Replicated.Client;
+using Akka.Persistence.Replicated.Events;
+using Akka.Persistence.Replicated.Queries;
+using Cluster.Commands.Journals;
+
+namespace Cluster.Node.Verbs.Journals;
+
+/// <summary>A journal that this run has claimed (C86). It holds nothing but copies from one source, so anything in it may go.</summary>
+internal sealed class MigrationTarget(Store store, string source)
+{
+    public Store Store => store;
+
+    public string Claim { get; } = $"{(char)PartitionState.Migrating}{Guid.NewGuid():N} {source}";
+
+    /// <exception cref="NodeRefusedException">The journal has other data. It stays as it was.</exception>
+    public static async Task<MigrationTarget> ClaimAsync(Store store, string source, bool mayRepeat)
+    {
+        var target = new MigrationTarget(store, source);
+        string[] states = await Task.WhenAll(store.Partitions.Select(async partition =>
+            Request.Utf8.GetString((await partition.CallAsync(Request.Of("JOURNAL.STATE", partition.Key))).Bytes!)));
+        if (Array.Find(states, state => state != "" && state.Split(' ', 2)[^1] != source) is { } other)
+            throw Refusal(other[0] == PartitionState.Dropping ? "is being dropped" : $"is a copy of {other.Split(' ', 2)[^1]}");
+
+        Partition[] unclaimed = [.. store.Partitions.Where(partition => states[partition.Number] == "")];
+        if ((await Task.WhenAll(unclaimed.Select(partition => PeekAsync(partition, SeriesNames.Ids)))).Any(last => last > 0)
+            || (await SnapshotIdsAsync(unclaimed)).Count > 0)
+            throw Refusal("has been written by an application");
+        // The old tables may have been emptied since, and the new application may be reading.
+        if (!mayRepeat && states.All(state => state.StartsWith((char)PartitionState.Migrated)))
+        {
+            throw new NodeRefusedException($"the migration of {store.Settings.Name} has finished. If the old application has run since, "
+                + "add --again: that closes the journal, and deletes what the source no longer has");
+        }
+
+        if (!await target.ReplaceAsync(number => (states[number], target.Claim)))
+        {
+            await target.ReplaceAsync(number => (target.Claim, states[number]));
+            throw Refusal("has just been changed by an application or another migration");
+        }
+
+        return target;
+
+        NodeRefusedException Refusal(string cause) => new($"the journal {store.Settings.Name} {cause}: choose another name, "
+            + $"or delete all of it with `cluster journal drop {store.Settings.Name}`");
+    }
+
+    public static async Task<long> PeekAsync(Partition partition, string series) =>
+        (await partition.CallAsync(Request.Of("JOURNAL.PEEK", partition.Key, series))).Number;
+
+    public async Task OpenAsync()
+    {
+        if (!await ReplaceAsync(_ => (Claim, (char)PartitionState.Migrated + Claim[1..])))
+            throw new IOException("another migration or a drop has taken the journal over");
+    }
+
+    public async Task<long> LastOrderingAsync() =>
+        Math.Max(0, (await Task.WhenAll(store.Partitions.Select(one => PeekAsync(one, SeriesNames.All)))).Max() - Feed.MigratedTime);
+
+    /// <summary>Each with its time in the list of ids, or 0 if it has only snapshots.</summary>
+    public async Task<Dictionary<string, long>> IdsAsync()
+    {
+        var ids = (await SnapshotIdsAsync(store.Partitions)).ToDictionary(id => id, _ => 0L);
+        foreach (var partition in store.Partitions)
+        {
+            await foreach (var entry in partition.ReadAsync(SeriesNames.Ids, 0, long.MaxValue).SelectMany(page => page))
+                ids[Request.Utf8.GetString(entry.Rest.Span)] = entry.Number;
+        }
+
+        return ids;
+    }
+
+    public Task ImportAsync(List<SqlRow> events) => Task.WhenAll(events.GroupBy(row => store.PartitionOf(row.Id)).Select(async rows =>
+    {
+        for (var left = new Queue<SqlRow>(rows); left.Count > 0;)
+        {
+            var request = Request.Of("JOURNAL.IMPORT", rows.Key.Key, Claim);
+            while (request.Length < Appender.CommandBytes && left.TryDequeue(out var row))
+                request.Add(row.Id).Add(row.Time).Add(row.Number).Add(row.Tags.Length).Add(Request.Of(row.Tags)).Add(row.Bytes);
+            await rows.Key.CallAsync(request);
+        }
+    }));
+
+    private static async Task<HashSet<string>> SnapshotIdsAsync(Partition[] partitions)
+    {
+        HashSet<string> ids = [];
+        long[] shards = await Task.WhenAll(partitions.Select(partition => partition.LocateAsync()));
+        foreach (var group in partitions.Zip(shards).GroupBy(one => one.Second, one => one.First))
+        {
+            for (long? cursor = null; cursor != 0;)
+            {
+                var request = Request.Of(["JOURNAL.SNAPSHOTS", $"{cursor ?? 0}", .. group.Select(partition => partition.Key)]);
+                var found = (await group.First().CallAsync(request)).Items!;
+                ids.UnionWith(found[..^1].Select(id => Request.Utf8.GetString(id.Bytes!)));
+                cursor = found[^1].Number;
+            }
+        }
+
+        return ids;
+    }
+
+    private async Task<bool> ReplaceAsync(Func<int, (string Old, string New)> states)
+    {
+        var replies = await Task.WhenAll(store.Partitions.Select(one =>
+            one.CallAsync(Request.Of("JOURNAL.CLAIM", one.Key, states(one.Number).Old, states(one.Number).New))));
+        return replies.All(reply => reply.Number == 1);
+    }
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+
+namespace Cluster.Node.Verbs;
+
+/// <summary>Options shared by several verbs.</summary>
+internal static class SharedOptions
+{
+    public static Option<string?> Data() => new("--data")
+    {
+        Description = "Data folder; overrides cluster.data-dir.",
+        HelpName = "DIR",
+    };
+
+    /// <summary>For a verb that uses the client port.</summary>
+    public static Option<string> At() => Address("127.0.0.1:7379");
+
+    /// <summary>For a verb that uses the HTTP port.</summary>
+    public static Option<string> Http() => Address("127.0.0.1:8379");
+
+    public static Option<bool> Json() => new("--json") { Description = "Prints JSON." };
+
+    public static Option<int?> Database(string description)
+    {
+        var option = new Option<int?>("--db") { Description = description, HelpName = "N" };
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var text }] && !(int.TryParse(text, out int number) && number is >= 0 and < Databases.Count))
+                result.AddError($"--db: expected a database from 0 to {Databases.Count - 1}, got {text}");
+        });
+        return option;
+    }
+
+    public static Option<bool> Standalone() => new("--standalone")
+    {
+        Description = "Acts like one Redis: short for -D cluster.shards=1 -D cluster.identity=standalone.",
+    };
+
+    public static string[] WithStandalone(bool isStandalone, string[] definitions) =>
+        isStandalone ? ["cluster.shards=1", "cluster.identity=standalone", .. definitions] : definitions;
+
+    public static Option<string[]> Definitions() => new("-D")
+    {
+        Description = "Sets one configuration key; may be repeated, overrides the files.",
+        HelpName = "key=value",
+        DefaultValueFactory = _ => [],
+    };
+
+    private static Option<string> Address(string local) => new("--at", "--http")
+    {
+        Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS; or set CLUSTER_AT. "
+            + $"Credentials are read from {AdminClient.UserVariable} and {AdminClient.PasswordVariable}.",
+        HelpName = "HOST:PORT",
+        DefaultValueFactory = _ => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address ? address : local,
+    };
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Cluster.Node.Configuration;
+using Cluster.Sqlite;
+using Cluster.Sqlite.Replication;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Node.Verbs.Sqlite;
+
+/// <summary>The flags that choose a state of a replica.</summary>
+internal sealed partial class StateOptions
+{
+    private readonly Option<string> _txId = new("--txid") { HelpName = "TXID" };
+    private readonly Option<string> _timestamp = new("--timestamp") { HelpName = "TIME" };
+
+    public StateOptions(Command addTo, string verb)
+    {
+        _txId.Description = $"{verb} this TXID: 16 hexadecimal digits, as `sqlite ltx` prints them.";
+        _timestamp.Description = $"{verb} the last state before this time, such as 2026-01-31T09:15:00Z.";
+        addTo.Add(_txId);
+        addTo.Add(_timestamp);
+    }
+
+    public static T? Read<T>(ParseResult parsed, Option<string> option, Func<string, T?> parse, string expected)
+        where T : struct => parsed.GetValue(option) is { } text
+        ? parse(text.Trim()) ?? throw new SettingsException($"{option.Name[1..]}: expected {expected}, got '{text}'")
+        : null;
+
+    public static TimeSpan? ReadInterval(ParseResult parsed, Option<string> option) =>
+        Read(parsed, option, ParseInterval, "a duration from 1ms to 24h");
+
+    public SqliteRestoreOptions Parse(ParseResult parsed)
+    {
+        var options = new SqliteRestoreOptions
+        {
+            TxId = Read(parsed, _txId, ParseTxId, "16 hexadecimal digits above zero, such as 000000000000001a for 26"),
+            Timestamp = Read(parsed, _timestamp, ParseTime, "a time with its zone, such as 2026-01-31T09:15:00Z"),
+            Warning = text => parsed.InvocationConfiguration.Error.WriteLine($"cluster: warning: {text}"),
+        };
+        if (options is { TxId: not null, Timestamp: not null }) throw new SettingsException("cannot specify both -txid and -timestamp");
+        return options;
+    }
+
+    private static TimeSpan? ParseInterval(string text) =>
+        GoDuration.TryParse(text, out var interval) && interval is { TotalMilliseconds: >= 1, TotalHours: <= 24 } ? interval : null;
+
+    private static TxId? ParseTxId(string text) => TxId.TryParse(text, out var id) && !id.IsZero ? id : null;
+
+    private static DateTimeOffset? ParseTime(string text) =>
+        Rfc3339().IsMatch(text) && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) ? time : null;
+
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\d[Tt ][\d:.,]+ ?([Zz]|[+-]\d\d:?\d\d)$")]
+    private static partial Regex Rfc3339();
+}

@@ -1,0 +1,29 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets.Documents;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Buckets;
+
+/// <summary>What the parts of one bucket on this node share.</summary>
+/// <param name="Timeout">How long a request waits for its turn, and a commit for progress.</param>
+internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, TimeSpan Timeout, ILogger Logger, CancellationToken Stop)
+{
+    /// <summary>Transactions below this size are not replaced by a snapshot.</summary>
+    public long SnapshotAfterBytes { get; init; } = 16 << 20;
+
+    /// <summary>How long the request that makes the copy catch up waits for that. The work goes on without it.</summary>
+    public TimeSpan CatchUpTimeout { get; init; } = Timeout + TimeSpan.FromMinutes(1);
+
+    public long ChangeBytes { get; init; } = 4 << 20;
+
+    /// <summary>The cluster's time of day, so that one wrong clock expires nothing.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    public ExpiryClock? ExpiryClock { get; init; }
+
+    /// <summary>Whether every node reads the second version of index keys, and deltas with copies.</summary>
+    public Func<bool> AllowsNewFormats { get; init; } = () => true;
+
+    /// <summary>The latest time of a request that a deleted bucket of this name may have run; 0 if there is none.</summary>
+    public Func<Task<long>> ReadHorizonAsync { get; init; } = () => Task.FromResult(0L);
+}

@@ -1,0 +1,148 @@
+using System.Text;
+using Cluster.Buckets;
+using Cluster.Buckets.Bson;
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
+using Cluster.Buckets.Writes;
+using Cluster.Server.PageLogs;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using MongoDB.Bson;
+
+namespace Cluster.Server.Buckets;
+
+/// <summary>The command of a route below /api/buckets, and its arguments.</summary>
+internal sealed class BucketRequest
+{
+    public const string List = "list";
+    public const string Drop = "drop";
+
+    private const int WaitSecondsMax = 30;
+
+    private static readonly string[] Conditions = ["If-Match", "If-None-Match", "If-Unmodified-Since"];
+
+    private readonly HttpContext _context;
+    private readonly string _id;
+
+    public BucketRequest(HttpContext context, string? command)
+    {
+        (_context, Bucket, _id) = (context, context.RouteValue("bucket"), Uri.UnescapeDataString(context.RouteValue("id")));
+        if (Bucket.Length > 0 && !PageLogName.IsValid(Bucket))
+            throw new BadHttpRequestException($"expected a bucket name of {PageLogName.Rule}");
+        if (context.Response.Headers.Allow is [var allowed])
+            throw new BadHttpRequestException($"expected {allowed}", StatusCodes.Status405MethodNotAllowed);
+        Command = command ?? throw new BadHttpRequestException(
+            "no such route; after the bucket's name, expected documents, "
+            + string.Join(", ", [.. BucketCommands.Reads, .. BucketCommands.Writes]),
+            StatusCodes.Status404NotFound);
+
+        var unsupported = IsOneDocument && NeedsDocument(context) ? Conditions.Except(["If-Match"]) : Conditions;
+        if (context.Request.Method is not ("GET" or "HEAD") && unsupported.FirstOrDefault(context.Request.Headers.ContainsKey) is { } name)
+            throw new BadHttpRequestException($"{name} is not supported; use an insert, or an update with a filter and \"expect\"");
+
+        // Clients and proxies shorten NAME/documents/.. to NAME/.
+        if (Command == Drop && RawTarget(context).Split('?')[0] != $"{BucketEndpoint.Path}/{Bucket}")
+            throw new BadHttpRequestException($"to delete the whole bucket, use exactly the path {BucketEndpoint.Path}/{Bucket}");
+    }
+
+    public string Bucket { get; }
+
+    public string Command { get; }
+
+    /// <summary>That of a client which maps objects.</summary>
+    public Mapping? Mapping => _context.Request.Headers[ClusterMapping.Header] is not [var text] ? null
+        : byte.TryParse(text, out byte mark) && Mapping.Read(mark) is var named && Enum.IsDefined(named.Version) ? named
+        : throw new BadHttpRequestException($"unknown {ClusterMapping.Header} {text}");
+
+    public bool IsOneDocument => _id.Length > 0;
+
+    public bool IsList => Command is "find" or "changes" && !IsOneDocument;
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public bool IsLocal { get; private set; }
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public TimeSpan Wait { get; private set; }
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public JsonForm Form { get; private set; }
+
+    public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+
+    public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
+
+    /// <summary>For a read or a vacuum.</summary>
+    public BucketCommand Parse(ReadOnlyMemory<byte> body)
+    {
+        var command = BucketCommands.Parse(Command, ReadArguments(body));
+        return Mapping is not { } client || Command is "status" or "changes" ? command : (bucket, cancellation) =>
+        {
+            ClusterMapping.Check(bucket.ReadCatalog(), client);
+            return command(bucket, cancellation);
+        };
+    }
+
+    public (BucketWrite Write, bool MayCreate, IEnumerable<string> Steps) ParseWrite(ReadOnlyMemory<byte> body)
+    {
+        var arguments = ReadArguments(body);
+        var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
+        arguments.Remove(RequestStamp.Parameter);
+        var run = BucketCommands.ParseWrite(Command, arguments);
+        var write = new BucketWrite(NeedsDocument(_context) ? open => run(WithDocument(open)) : run, stamp, _context.RequestAborted);
+        var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
+        // A receipt needs a bucket.
+        return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
+    }
+
+    private BucketTransaction WithDocument(BucketTransaction open) => open.Find<byte[]>(BucketQuery.ById(IdOf(_id)).Filter) is []
+        ? throw new BucketException(BucketError.UnexpectedCount, "If-Match needs a document, and none has that _id")
+        : open;
+
+    private RequestStamp StampOf(BsonValue id, ReadOnlySpan<byte> body) => Guid.TryParse($"{id}", out var uuid) && uuid.Version == 7
+        ? RequestStamp.Of(uuid, BucketPeers.UserOf(_context), $"{Command} {RawTarget(_context)}", body)
+        : throw new BadHttpRequestException($"\"{RequestStamp.Parameter}\" must be a UUID of version 7");
+
+    private BsonDocument ReadArguments(ReadOnlyMemory<byte> body)
+    {
+        BsonDocument arguments = (IsOneDocument, Command) switch
+        {
+            (_, "insert") when _context.Request.Path.Value!.EndsWith("/documents", StringComparison.Ordinal) =>
+                new("documents", JsonDocuments.ReadAll(body)),
+            (true, "replace") => new() { ["id"] = IdOf(_id), ["document"] = JsonInput.Parse(body), ["upsert"] = true },
+            (true, "delete") when body.Span.Trim("{} \r\n"u8).Length > 0 =>
+                throw new BadHttpRequestException("this route takes no body; for a condition, POST a filter to the bucket's delete"),
+            (true, _) => new("filter", BucketQuery.ById(IdOf(_id)).Filter),
+            _ => body.IsEmpty ? [] : JsonInput.AsDocument(JsonInput.Parse(body), "the body"),
+        };
+        foreach (var (name, values) in _context.Request.Query)
+        {
+            if (arguments.Contains(name) || values is not [{ } text]) throw new BadHttpRequestException($"\"{name}\" is given twice");
+            arguments[name] = text is "true" or "false" or ['{' or '[' or '"', ..] || IsInteger(text) ? Json(text) : text;
+        }
+
+        var options = new BucketArguments(arguments);
+        Form = options.Flag("exact") ? JsonForm.Exact : JsonForm.Relaxed;
+        arguments.Remove("exact");
+        if (BucketCommands.Reads.Contains(Command))
+        {
+            IsLocal = options.Flag("local");
+            arguments.Remove("local");
+        }
+
+        if (Command == "changes")
+        {
+            Wait = TimeSpan.FromSeconds(Math.Min(options.Number("wait") ?? 0, WaitSecondsMax));
+            arguments.Remove("wait");
+        }
+
+        return arguments;
+    }
+
+    private static BsonValue IdOf(string text) =>
+        ObjectId.TryParse(text, out var id) ? id : text is ['{' or '"', ..] || IsInteger(text) ? Json(text) : text;
+
+    private static bool IsInteger(string text) => long.TryParse(text, out long number) && text == $"{number}";
+
+    private static BsonValue Json(string text) => JsonInput.Parse(Encoding.UTF8.GetBytes(text));
+}

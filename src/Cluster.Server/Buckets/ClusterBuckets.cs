@@ -1,0 +1,256 @@
+using System.Collections.Concurrent;
+using Cluster.Actors.PageLogs;
+using Cluster.Buckets;
+using Cluster.Buckets.Bson;
+using Cluster.Buckets.Documents;
+using Cluster.Buckets.Writes;
+using Cluster.Node.Configuration;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.Status;
+using Cluster.Server.PageLogs;
+using Cluster.Storage.Platform;
+using Microsoft.Extensions.Logging;
+using MongoDB.Bson;
+
+namespace Cluster.Server.Buckets;
+
+/// <summary>The buckets of this node. A node that has no copy of any creates this object on the first request for one.</summary>
+internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
+{
+    /// <summary>A bucket with every name that was ever used. A name is added before its first transaction.</summary>
+    private const string Names = ".names";
+    private const string Horizon = "horizon";
+    private const int HeadsPerRound = 64;
+    private const int OpenMin = 8;
+    private static int OpenMax => MemoryBudget.Scale(256);
+
+    /// <summary>A copy has two open files. Most descriptors must remain for clients and shards.</summary>
+    private const int DescriptorsPerCopy = 32;
+    private const long CloseAfterMillis = 300_000;
+
+    /// <summary>A writer would have woken this node by then. A quiet bucket is polled less often.</summary>
+    private const long QuietAfterMillis = 2 * BucketPeers.WakeIntervalMillis;
+    private const int TicksPerQuietPoll = 10;
+
+    /// <summary>It delays no reader, because a request brings the copy up to date itself.</summary>
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
+
+    private readonly OpenBuckets _open;
+
+    /// <summary>Why a bucket's head cannot be read. It shares its record with the last pages, so damage often takes both.</summary>
+    private readonly ConcurrentDictionary<string, string> _lostHeads = [];
+    private readonly CancellationTokenSource _stop = new();
+    private readonly BucketSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly ExpiryClock _expiryClock;
+    private readonly RespServices _resp;
+    private readonly ILoggerFactory _logs;
+    private readonly string _folder;
+    private readonly Task _following;
+
+    public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, TimeProvider time, ILoggerFactory logs)
+    {
+        (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
+        _expiryClock = new(time);
+        _open = new OpenBuckets((int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, resp.WriteTimeout);
+        Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
+        Metrics = new BucketMetrics(_open);
+        Expiry = new BucketExpiry(this, resp.NodeId, _stop.Token);
+        _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
+    }
+
+    public BucketMetrics Metrics { get; }
+
+    public BucketPeers Peers { get; }
+
+    public BucketExpiry Expiry { get; }
+
+    public BucketReaders Readers { get; } = new();
+
+    public BodyBudget Bodies { get; } = new(MemoryBudget.OfProcess);
+
+    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(_lostHeads.Values).Concat(
+        from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}");
+
+    private ShardRouter Router => _resp.Backend!.Router;
+
+    public void WriteMetrics(MetricWriter to) => Metrics.Write(to);
+
+    public static string FolderOf(ClusterSettings settings) => Path.Combine(settings.DataDir, "buckets");
+
+    public Task UseAsync(string name, Func<ClusterBucket, Task> use) => _open.UseAsync(name, use, _stop.Token);
+
+    public async Task<T> UseAsync<T>(string name, Func<ClusterBucket, Task<T>> use)
+    {
+        Task<T>? result = null;
+        await _open.UseAsync(name, bucket => result = use(bucket), _stop.Token).ConfigureAwait(false);
+        return await result!.ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="ClusterBucket.ReadAsync"/>
+    public Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null) =>
+        UseAsync(name, bucket => bucket.ReadAsync(head, local, read, mayRepeat));
+
+    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
+
+    public async Task<PageLogHead> ReadHeadAsync(string name, bool local = false)
+    {
+        try
+        {
+            var head = await (local ? LogOf(name).Local : LogOf(name)).ReadHeadAsync(_stop.Token).ConfigureAwait(false);
+            if (_lostHeads.ContainsKey(name)) _lostHeads.TryRemove(name, out _);
+            return head;
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.Unreadable)
+        {
+            throw new PageLogException(e.Problem, _lostHeads[name] = $"bucket {name}: {e.Message}");
+        }
+    }
+
+    /// <summary>Removes the copy of a bucket that was deleted while this node did not follow it.</summary>
+    public Task DiscardDeletedAsync(string name, PageLogHead head) =>
+        BucketCopy.IsObsolete(CopyFolder(name), head)
+            ? UseAsync(name, bucket => bucket.DiscardIfObsoleteAsync())
+            : Task.CompletedTask;
+
+    public Task<List<string>> ReadNamesAsync(string list, PageLogHead head, bool local) => ReadAsync(list, head, local, names =>
+        Readers.RunAsync(names.Find(new BucketQuery { Sort = RawBson.IdName }).Select(name => name[0].AsString).ToList, _stop.Token));
+
+    public async Task<List<string>> ListAsync()
+    {
+        var head = await ReadHeadAsync(Names).ConfigureAwait(false);
+        if (!BucketLog.Exists(head)) return [];
+        var used = await ReadNamesAsync(Names, head, local: false).ConfigureAwait(false);
+        var existing = new List<string>();
+        foreach (string[] names in used.Chunk(HeadsPerRound))
+        {
+            var heads = await Task.WhenAll(names.Select(name => ReadHeadAsync(name))).ConfigureAwait(false);
+            existing.AddRange(names.Where((_, i) => BucketLog.Exists(heads[i])));
+        }
+
+        return existing;
+    }
+
+    /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
+    public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
+    {
+        if (_resp.Topology.Level < FeatureLevels.SystemKeys)
+            throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        long start = Environment.TickCount64;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                var head = await ReadHeadAsync(list).ConfigureAwait(false);
+                var update = new BsonDocument("$max", new BsonDocument { { Horizon, horizon, horizon > 0 } });
+                var write = new BucketWrite(names => new("matched", names.Upsert(BucketQuery.ById(name).Filter, update).Matched));
+                await UseAsync(list, bucket => bucket.WriteAsync(head, write)).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (e is UnknownOutcomeException or PageLogException { Problem: PageLogProblem.LeaseLost })
+            {
+                if (Environment.TickCount64 - start > _resp.WriteTimeout.TotalMilliseconds)
+                    throw Unavailable($"the bucket was not registered: {e.GetBaseException().Message}");
+                await Task.Delay(Random.Shared.Next(50 * attempt), _stop.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _following.ConfigureAwait(false);
+        await _open.CloseAllAsync().ConfigureAwait(false);
+        Peers.Dispose();
+    }
+
+    private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
+
+    private PageLog LogOf(string name) => BucketLog.Of(Router, name);
+
+    private string CopyFolder(string name) => Path.Combine(_folder, FileNames.Encode(name));
+
+    private ClusterBucket Create(string name) => new(new BucketContext(
+        LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+    {
+        AllowsNewFormats = () => _resp.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
+        ExpiryClock = _expiryClock,
+        ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
+            Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
+    });
+
+    private async Task FollowAsync()
+    {
+        var running = new Dictionary<string, Task>();
+        using var timer = new PeriodicTimer(FollowInterval);
+        using var stopping = _stop.Token.Register(timer.Dispose);
+        for (long tick = 0; await timer.WaitForNextTickAsync().ConfigureAwait(false); tick++)
+        {
+            _open.CloseIdle(CloseAfterMillis);
+            foreach (var (name, task) in running)
+                if (task.IsCompleted) running.Remove(name);
+            foreach (var (name, _) in _lostHeads)
+                if (tick % TicksPerQuietPoll == 0 && !running.ContainsKey(name)) running[name] = TendAsync(name, bucket: null);
+            foreach (var (name, bucket, idle) in _open.All)
+            {
+                if (bucket.IsOpen && !running.ContainsKey(name) && (idle < QuietAfterMillis || tick % TicksPerQuietPoll == 0))
+                    running[name] = TendAsync(name, bucket);
+            }
+        }
+
+        await Task.WhenAll(running.Values).ConfigureAwait(false);
+    }
+
+    /// <summary>Without this, the documents of a deleted bucket would stay on every node that had closed its copy or was down.</summary>
+    private async Task SweepAsync()
+    {
+        var log = _logs.CreateLogger("buckets");
+        while (!_stop.IsCancellationRequested)
+        {
+            var pause = SweepInterval;
+            try
+            {
+                foreach (var copy in Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [])
+                {
+                    string name = FileNames.Decode(copy.Name);
+                    if (!PageLogName.IsValid(name)) continue;
+                    if (copy.Name == name && FileNames.Encode(name) != name)
+                    {
+                        // Earlier releases gave no folder a suffix.
+                        if (Directory.Exists(CopyFolder(name))) copy.Delete(recursive: true);
+                        else copy.MoveTo(CopyFolder(name));
+                    }
+
+                    await DiscardDeletedAsync(name, await ReadHeadAsync(name).ConfigureAwait(false)).ConfigureAwait(false);
+                }
+            }
+            catch (Exception e) when (e is PageLogException or OperationCanceledException)
+            {
+                log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
+                pause = _resp.WriteTimeout;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                log.LogWarning("copies of deleted buckets cannot be removed: {Problem}", e.Message);
+            }
+
+            await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task TendAsync(string name, ClusterBucket? bucket)
+    {
+        try
+        {
+            var head = await ReadHeadAsync(name, local: true).ConfigureAwait(false);
+            if (bucket is not null) await bucket.TendAsync(head).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is PageLogException or OperationCanceledException)
+        {
+            // The shard has its own alarms, and requests for the bucket return this error.
+            _logs.CreateLogger($"bucket/{name}").LogDebug("The head cannot be read: {Problem}", e.Message);
+        }
+    }
+}

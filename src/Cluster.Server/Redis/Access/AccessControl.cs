@@ -1,0 +1,192 @@
+using System.Collections.Concurrent;
+using System.Text;
+
+namespace Cluster.Server.Redis.Access;
+
+/// <summary>A user as its connections hold it. A change of its rules holds from their next command on.</summary>
+internal sealed class User
+{
+    private volatile UserRules _rules = null!;
+    private volatile Permissions? _restrictions;
+
+    public User(UserRules rules) => Rules = rules;
+
+    public UserRules Rules
+    {
+        get => _rules;
+        set => (_rules, _restrictions) = (value, value.Permissions.AllowEverything ? null : value.Permissions);
+    }
+
+    /// <summary>Null if the user may do everything. Its commands are then not checked at all.</summary>
+    public Permissions? Restrictions => _restrictions;
+
+    public bool IsDeleted { get; set; }
+}
+
+/// <summary>The users in force on a node: its own, and over them those that the cluster keeps. Thread-safe.</summary>
+internal sealed class AccessControl
+{
+    public const string DefaultName = "default";
+    public const int UsersMax = 10_000;
+    public const string BehindText = "this node waits for the meta shard to confirm the users: start a majority of the nodes";
+
+    private readonly ConcurrentDictionary<string, User> _users = new(StringComparer.Ordinal);
+    private readonly Lock _changing = new();
+    private readonly Dictionary<string, UserRules> _own = [];
+    private Dictionary<string, UserRules> _shared = [];
+    private Dictionary<string, UserRules> _configured;
+    private UserRules? _fallback;
+    private int _generation;
+
+    /// <param name="passwordHashes">Those of the default user. Without any it needs no password.</param>
+    public AccessControl(IEnumerable<string> passwordHashes)
+    {
+        var editor = new UserEditor(DefaultName, null, startsWithAllChannels: true);
+        editor.Apply(["on", "nopass", "allkeys", "allcommands", .. passwordHashes.Select(hash => "#" + hash)]);
+        _users[DefaultName] = Default = new User(_own[DefaultName] = editor.Result);
+        _configured = new(_own);
+    }
+
+    /// <summary>Raised after each change, on the thread that made it.</summary>
+    public event Action? Changed;
+
+    /// <summary>The cluster's users may have changed while this node was away. Nobody may use data or administer meanwhile (M14).</summary>
+    public bool IsBehind { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    public User Default { get; }
+
+    /// <summary>For everything, or for what `default` may not do and another user may.</summary>
+    public bool NeedsPassword => !Default.Rules.IsOpen
+        || (!Default.Rules.HasAllRights && _users.Any(user => user.Value.Rules is { IsOn: true, NeedsNoPassword: false }));
+
+    public AclLog Log { get; } = new();
+
+    /// <summary>Null if none is configured.</summary>
+    public AclFile? File { get; set; }
+
+    /// <summary>New users and selectors may use all channels.</summary>
+    public bool StartsWithAllChannels { get; set; }
+
+    /// <summary>Ordered by name.</summary>
+    public UserRules[] All => [.. _users.Values.Select(user => user.Rules).OrderBy(rules => rules.Name, StringComparer.Ordinal)];
+
+    public UserRules OwnDefault
+    {
+        get
+        {
+            lock (_changing) return _own[DefaultName];
+        }
+    }
+
+    /// <summary>The users whose configuration on this node has no effect, because the cluster keeps them.</summary>
+    public string[] Overridden
+    {
+        get
+        {
+            lock (_changing)
+                return [.. _own.Values.Where(own => !own.IsUnprotected && _shared.ContainsKey(own.Name)).Select(own => own.Name)];
+        }
+    }
+
+    /// <summary>What the user would be if the cluster did not keep it.</summary>
+    public UserRules? Unshared(string name)
+    {
+        lock (_changing) return (name == DefaultName && _own[name].IsUnprotected ? _fallback : null) ?? _own.GetValueOrDefault(name);
+    }
+
+    public User? Find(ReadOnlySpan<byte> name) => _users.GetValueOrDefault(Encoding.Latin1.GetString(name));
+
+    /// <summary>Gives a connection the state of a new one.</summary>
+    public void SignOut(ClientSession session)
+    {
+        (session.User, session.PasswordHash, session.AccessGeneration) = (Default, "", Volatile.Read(ref _generation));
+        session.IsKnown = Default.Rules.IsOpen;
+    }
+
+    /// <summary>A connection outlives its password, as in Redis. That must not hold for one that outdated users have let in.</summary>
+    public void RecheckSignIns() => Interlocked.Increment(ref _generation);
+
+    /// <summary>Called by a connection before each round. Returns false while <see cref="IsBehind"/>.</summary>
+    public bool Review(ClientSession session)
+    {
+        bool isCurrent = !IsBehind; // Read first: the generation rises before it ends.
+        int generation = Volatile.Read(ref _generation);
+        if (session.AccessGeneration != generation && !session.User.Rules.Admits(session.PasswordHash)) session.IsKnown = false;
+        session.AccessGeneration = generation;
+        return isCurrent;
+    }
+
+    /// <summary>Returns null if the name or the password is wrong. The password is hashed in either case.</summary>
+    public User? Authenticate(ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
+    {
+        string hash = UserRules.HashOf(password);
+        return Find(name) is { } user && user.Rules.Admits(hash) ? user : null;
+    }
+
+    /// <summary>Applies all rules or none.</summary>
+    public RuleError? Set(string name, IReadOnlyList<string> rules)
+    {
+        lock (_changing)
+        {
+            var current = _own.GetValueOrDefault(name);
+            if (current is null && _own.Count >= UsersMax) return new RuleError(null, $"a node has at most {UsersMax} users");
+            var editor = new UserEditor(name, current, StartsWithAllChannels);
+            if (editor.Apply(rules) is { } error) return error;
+            _own[name] = editor.Result;
+            Enforce([name]);
+            return null;
+        }
+    }
+
+    /// <summary>Its connections may do nothing from now on. The caller closes them.</summary>
+    public bool Delete(string name)
+    {
+        lock (_changing)
+        {
+            if (name == DefaultName || !_own.Remove(name)) return false;
+            Enforce([name]);
+            return true;
+        }
+    }
+
+    /// <summary>The default user keeps its rules unless it is listed, so an incomplete list cannot remove its password.</summary>
+    public void Replace(IReadOnlyDictionary<string, UserRules> users)
+    {
+        lock (_changing)
+        {
+            foreach (string name in _own.Keys.Where(name => name != DefaultName)) _own.Remove(name);
+            foreach (var (name, rules) in users) _own[name] = rules;
+            _configured = new(_own);
+            Enforce(_users.Keys.Union(_own.Keys));
+        }
+    }
+
+    /// <summary>Undoes what commands have changed since the start, or since the ACL file was loaded.</summary>
+    public void DropChanges()
+    {
+        lock (_changing) Replace(_configured);
+    }
+
+    /// <summary>Replaces the users that the cluster keeps.</summary>
+    /// <param name="fallback">Stands in for this node's own default user while that is unprotected.</param>
+    public void Share(IEnumerable<UserRules> users, UserRules? fallback)
+    {
+        lock (_changing)
+        {
+            (_shared, _fallback) = (users.ToDictionary(rules => rules.Name), fallback);
+            Enforce(_users.Keys.Union(_shared.Keys));
+        }
+    }
+
+    private void Enforce(IEnumerable<string> names)
+    {
+        foreach (string name in names)
+        {
+            var rules = _shared.GetValueOrDefault(name) ?? Unshared(name);
+            if (rules is not null) _users.GetOrAdd(name, _ => new User(rules)).Rules = rules;
+            else if (_users.TryRemove(name, out var user)) (user.Rules, user.IsDeleted) = (UserRules.Nothing(name), true);
+        }
+
+        Changed?.Invoke();
+    }
+}

@@ -1,0 +1,116 @@
+using System.Text;
+using Cluster.Storage.Platform;
+
+namespace Cluster.Server.Redis.Access;
+
+/// <summary>The file of cluster.resp.acl-file: one line `user NAME RULE …` for each user. Thread-safe.</summary>
+internal sealed class AclFile(string path, AccessControl access)
+{
+    private const int BytesMax = 16 << 20;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private readonly Lock _using = new();
+
+    /// <summary>The content that was last loaded or saved.</summary>
+    private string? _known;
+
+    public string Path => path;
+
+    /// <summary>Replaces the users. If anything is wrong, it changes nothing and returns the file, the line and the reason.</summary>
+    /// <param name="onlyIfChanged">Keeps the changes of ACL SETUSER if the content is still the same, as it is after ACL SAVE.</param>
+    public string? Load(bool onlyIfChanged = false)
+    {
+        lock (_using)
+        {
+            string text;
+            try
+            {
+                using var file = File.OpenRead(path);
+                if (file.Length > BytesMax) return $"{path}: the file has more than {BytesMax} bytes";
+                byte[] bytes = new byte[file.Length];
+                file.ReadExactly(bytes);
+                text = Decode(bytes);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return $"{path}: {e.Message}";
+            }
+
+            if (onlyIfChanged && text == _known) return null;
+            var users = new Dictionary<string, UserRules>(StringComparer.Ordinal);
+            string[] lines = text.Split(["\r\n", "\r", "\n"], StringSplitOptions.None);
+            for (int i = 0; i < lines.Length; i++)
+                if (ReadLine(lines[i], users) is { } reason) return $"{path}:{i + 1}: {reason}";
+            // An editor may empty the file before it writes the new content.
+            if (onlyIfChanged && users.Count == 0) return $"{path}: there is no user in it";
+            access.Replace(users);
+            _known = text;
+            return null;
+        }
+    }
+
+    /// <summary>Replaces the file in one step. Returns the reason if that fails.</summary>
+    public string? Save()
+    {
+        lock (_using)
+        {
+            string text = string.Concat(access.All.Select(rules => rules + "\n"));
+            // Several nodes may share the file.
+            string temporary = $"{path}.{Guid.NewGuid():N}.tmp";
+            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            try
+            {
+                if (!OperatingSystem.IsWindows())
+                    options.UnixCreateMode = File.Exists(path) ? File.GetUnixFileMode(path) : OwnerOnly;
+                using (var file = new FileStream(temporary, options))
+                {
+                    file.Write(Encoding.Latin1.GetBytes(text));
+                    file.Flush();
+                    CurrentPlatform.Sync(file.SafeFileHandle, temporary);
+                }
+
+                File.Move(temporary, path, overwrite: true);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                if (File.Exists(temporary)) File.Delete(temporary);
+                return $"{path}: {e.Message}";
+            }
+
+            _known = text;
+            return null;
+        }
+    }
+
+    /// <summary>Returns one character per byte. UTF-16 becomes UTF-8 first, which is what clients send.</summary>
+    private static string Decode(byte[] bytes) => Encoding.Latin1.GetString(bytes switch
+    {
+        [0xEF, 0xBB, 0xBF, ..] => bytes[3..],
+        [0xFF, 0xFE, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, bytes[2..]),
+        [0xFE, 0xFF, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, bytes[2..]),
+        _ => bytes,
+    });
+
+    private string? ReadLine(string line, Dictionary<string, UserRules> users)
+    {
+        string[] words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+        if (line.StartsWith('\0') || line is [_, '\0', ..]) return "the file is neither UTF-8 nor UTF-16 with a byte order mark";
+        if (words is [] or [['#', ..], ..]) return null;
+        if (words is not ["user", var name, .. var rules]) return "expected `user NAME RULE ...`";
+        if (users.ContainsKey(name)) return $"Duplicate user '{name}' found";
+        if (users.Count == AccessControl.UsersMax) return $"a node has at most {AccessControl.UsersMax} users";
+        var editor = new UserEditor(name, null, access.StartsWithAllChannels);
+        if (editor.Apply(rules) is { } error) return Describe(error, rules);
+        users[name] = editor.Result;
+        return null;
+    }
+
+    /// <summary>A rule is named by its place if it is a password or a hash, or may be the rest of a password with spaces.</summary>
+    private static string Describe(RuleError error, string[] rules)
+    {
+        if (error.Rule is not { } rule) return error.Reason;
+        int index = Array.IndexOf(rules, rule.Split(' ')[0]);
+        bool followsPassword = index > 0 && rules[index - 1][0] is '>' or '<' && rule[0] is not ('+' or '-');
+        return $"{(followsPassword || rule.AsSpan().ContainsAny("><#!") ? $"rule {index + 1}" : $"'{rule}'")}: {error.Reason}";
+    }
+}

@@ -1,0 +1,81 @@
+using System.Net;
+using System.Text;
+using Cluster.Server.Redis.Config;
+using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Threads;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Redis.Access;
+
+/// <summary>Logs the administrative actions on both ports with their user, and without passwords or hashes. It may block.</summary>
+internal sealed class AuditLog(ILogger log)
+{
+    private const int WordsMax = 64, WordBytesMax = 128;
+    private const string Redacted = "(redacted)";
+
+    private static readonly string[] PlainRules =
+    [
+        "on", "off", "nopass", "resetpass", "reset", "allkeys", "resetkeys", "allchannels", "resetchannels", "allcommands", "nocommands",
+        "alldbs", "resetdbs", "clearselectors", HttpGrant.ResetRule,
+    ];
+
+    private long _quietUntil;
+
+    /// <summary>Whether some form of the command or subcommand is logged.</summary>
+    public static bool Covers(string name, CommandTraits traits) => name switch
+    {
+        "flushall" or "flushdb" or "swapdb" or "monitor" or "script|flush" or "import.claim" => true,
+        "function|load" or "function|delete" or "function|flush" or "function|restore" => true,
+        "cluster|placement" or "client|no-evict" or "client|unblock" => false,
+        _ => traits.HasFlag(CommandTraits.Admin)
+            && (traits.HasFlag(CommandTraits.ChangesNode) || name.StartsWith("cluster|", StringComparison.Ordinal)),
+    };
+
+    /// <summary>Called before the command runs, so a command that ends its own connection or user is logged too.</summary>
+    public void Command(ClientSession session, CommandSpec named, CommandArguments arguments)
+    {
+        string third = arguments.Count > 2 ? arguments.Text(2).ToUpperInvariant() : "";
+        bool onlyShows = (named.Name, third)
+            is ("acl|log", not "RESET") or ("cluster|level", "") or ("cluster|archive", "STATUS") or ("cluster|replslot", "LIST")
+            or ("cluster|reshard", "STATUS");
+        // A consumer acknowledges all the time.
+        if (onlyShows || (named.Name, third) is ("cluster|replslot", "ADVANCE")) return;
+        var words = new List<string>();
+        for (int i = 0; i < Math.Min(arguments.Count, WordsMax); i++)
+            words.Add(i > 2 && MayBeSecret(named.Name, arguments, i) ? Redacted : TextOf(arguments[i]));
+        if (arguments.Count > WordsMax) words.Add($"({arguments.Count - WordsMax} more)");
+        string user = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(session.User.Rules.Name));
+        log.LogInformation("user {User} at {Client}: {Action}", Printable(user), session.Remote, string.Join(' ', words));
+    }
+
+    public void Request(string user, EndPoint? client, string action, int status) =>
+        log.LogInformation("user {User} at {Client}: {Action} (HTTP {Status})", Printable(user), $"{client}", Printable(action), status);
+
+    /// <summary>It does not block, because a connection's event loop calls it.</summary>
+    public void Refused(CrossShardRefusals refusals) => NodePools.PostForClients(() => log.LogWarning("{Refusals}", $"{refusals}"));
+
+    /// <summary>Names a client that a raise would part from its keys. Once a minute, since some connect for each request.</summary>
+    public void RefusedSelect(ClientSession session, long database)
+    {
+        long now = Environment.TickCount64, until = Volatile.Read(ref _quietUntil);
+        if (now < until || Interlocked.CompareExchange(ref _quietUntil, now + TimeSpan.MillisecondsPerMinute, until) != until) return;
+        log.LogWarning("the client at {Client} asked for database {Database} and stays in database 0. "
+            + "Change it to 0 before `cluster level raise`, or it will no longer find its keys", session.Remote, database);
+    }
+
+    /// <summary>A word that is no known rule, or the value of an unknown setting, may be a password with a typing error.</summary>
+    private static bool MayBeSecret(string command, CommandArguments arguments, int index) => command switch
+    {
+        "acl|setuser" => arguments.Text(index).ToLowerInvariant() is var rule && (rule.AsSpan().ContainsAny("><#!")
+            || !(rule is ['+' or '-' or '~' or '%' or '&' or '(', ..] or ['d', 'b', '=', ..] || PlainRules.Contains(rule)
+                || HttpGrant.Parse(rule) is not null)),
+        "config|set" => ConfigSettings.Find(arguments.Text(index - index % 2).ToLowerInvariant()) is not { } setting
+            || (index % 2 == 1 && setting.Name == AccessSettings.Password),
+        _ => false,
+    };
+
+    private static string TextOf(ReadOnlySpan<byte> word) =>
+        Printable(Encoding.UTF8.GetString(word[..Math.Min(word.Length, WordBytesMax)]));
+
+    private static string Printable(string text) => string.Concat(text.Select(letter => char.IsControl(letter) ? '?' : letter));
+}

@@ -1,0 +1,35 @@
+using System.Buffers.Text;
+
+namespace Cluster.Server.Redis.Commands;
+
+/// <summary>
+/// CLUSTER SESSION NEW returns a session id of 32 hexadecimal digits. CLUSTER SESSION id sequence names the connection's next write. That
+/// write is applied at most once, through any node, and every retry gets the original reply. Sequences start at 1 per session and shard.
+/// </summary>
+internal static class ClusterSession
+{
+    public static void Session(CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Count == 3 && arguments.Is(2, "NEW"u8)) New(router);
+        else if (arguments.Count != 4) router.Fail("ERR CLUSTER SESSION takes NEW, or a session id and a sequence"u8);
+        else if (!router.Services.Sessions.TryReadId(arguments[2], out var id))
+            router.Fail("ERR a session id is 32 hexadecimal digits, as returned by CLUSTER SESSION NEW"u8);
+        else if (!Utf8Parser.TryParse(arguments[3], out long sequence, out int read) || read != arguments[3].Length || sequence <= 0)
+            router.Fail("ERR a sequence must be a positive integer"u8);
+        else
+        {
+            router.Session.NextWrite = new NamedWrite(id, sequence);
+            router.Ok();
+            router.Round.SealUntilAnswered();
+        }
+    }
+
+    private static void New(CommandRouter router)
+    {
+        int from = router.Round.LocalLength;
+        var output = router.Round.BeginLocal();
+        output.Bulk(router.Services.Sessions.NewId());
+        output.Flush();
+        router.Round.EndLocal(from);
+    }
+}

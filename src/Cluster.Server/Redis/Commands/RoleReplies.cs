@@ -1,0 +1,91 @@
+namespace Cluster.Server.Redis.Commands;
+
+/// <summary>
+/// What ROLE and INFO say of primaries and replicas. Every voter is a primary, because it accepts writes and may lead. A reader is a
+/// replica of <see cref="TopologyView.Primary"/>.
+/// </summary>
+internal static class RoleReplies
+{
+    /// <summary>Null on a voter.</summary>
+    public static NodeView? OwnReader(RespServices services) =>
+        services.Topology.Current.Find(services.NodeId) is { IsReader: true } own ? own : null;
+
+    /// <summary>For cluster.resp.readonly: no client reads stale data after its own write, and no journal recovers from it.</summary>
+    public static string? RefusalOfWrite(CommandRouter router, CommandSpec spec)
+    {
+        var session = router.Session;
+        bool isJournal = spec.Group == CommandGroup.Journal;
+        if (!session.ReadOnly || !(isJournal || spec.HasAny(CommandTraits.Write))) return null;
+        if (!isJournal && OwnReader(router.Services) is not null)
+            return "READONLY You can't write against a read only replica. Send READWRITE first"
+                + (spec.Group == CommandGroup.Scripting ? ", or use the command that ends in _RO" : "");
+        if (session.IsReadOnlyUnasked) session.ReadOnly = session.IsReadOnlyUnasked = false;
+        return null;
+    }
+
+    /// <summary>The sum of the LSNs that a node has applied.</summary>
+    public static long OffsetOf(TopologyView view, NodeView node) => view.ReplicasOn(node.Id).Sum(replica => replica.AppliedLsn);
+
+    public static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)
+    {
+        var view = router.Services.Topology.Current;
+        long offset = 0;
+        for (int shard = 0; shard < router.Backend?.Directory.Shards; shard++) offset += router.Backend.Directory[shard].CommitLsn;
+        if (OwnReader(router.Services) is { } own)
+        {
+            var (host, port) = PrimaryOf(view);
+            output.ArrayHeader(5);
+            output.Bulk("slave"u8);
+            output.Bulk(host);
+            output.Integer(port);
+            output.Bulk(view.Primary is null ? "connect" : view.IsInService(own) ? "connected" : "sync");
+            output.Integer(offset);
+            return;
+        }
+
+        NodeView[] readers = [.. view.Readers.Where(view.IsInService)];
+        output.ArrayHeader(3);
+        output.Bulk("master"u8);
+        output.Integer(offset);
+        output.ArrayHeader(readers.Length);
+        foreach (var reader in readers)
+        {
+            var (host, port) = ClusterCommands.Split(reader.Resp);
+            output.ArrayHeader(3);
+            output.Bulk(host);
+            output.Bulk(port);
+            output.Bulk($"{OffsetOf(view, reader)}");
+        }
+    }
+
+    /// <summary>The first lines of the section on replication.</summary>
+    public static void Info(RespServices services, Action<string, object> line)
+    {
+        var view = services.Topology.Current;
+        if (OwnReader(services) is not { } own)
+        {
+            line("role", "master");
+            foreach (var (index, reader) in view.Readers.Where(view.IsInService).Index())
+            {
+                var (ip, listening) = ClusterCommands.Split(reader.Resp);
+                line($"slave{index}", $"ip={ip},port={listening},state=online,offset={OffsetOf(view, reader)},lag=0");
+            }
+
+            return;
+        }
+
+        var (host, port) = PrimaryOf(view);
+        line("role", "slave");
+        line("master_host", host);
+        line("master_port", port);
+        line("master_link_status", view.Primary is not null && view.IsInService(own) ? "up" : "down");
+        line("master_sync_in_progress", view.Primary is not null && !view.IsInService(own) ? 1 : 0);
+        line("slave_repl_offset", OffsetOf(view, own));
+        line("slave_priority", 0);
+        line("slave_read_only", services.BeginsReadOnly ? 1 : 0);
+    }
+
+    /// <summary>A replica always names a primary. Any voter will do while there is no leader.</summary>
+    public static (string Host, int Port) PrimaryOf(TopologyView view) =>
+        ClusterCommands.Split((view.Primary ?? view.Nodes.First(static node => !node.IsReader)).Resp);
+}

@@ -1,0 +1,23 @@
+namespace Cluster.Server.Redis.Commands;
+
+/// <summary>Small commands that describe the node.</summary>
+internal static class ServerCommands
+{
+    public static void Time(ref RespOutput output, CommandRouter router, CommandArguments arguments)
+    {
+        long micros = (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        output.ArrayHeader(2);
+        output.Bulk(micros / 1_000_000);
+        output.Bulk(micros % 1_000_000);
+    }
+
+    public static void Module(ref RespOutput output, CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Is(1, "LIST"u8)) output.ArrayHeader(0);
+        else Subcommands.HelpOrRefuse(ref output, "module", arguments);
+    }
+
+    /// <summary>An acknowledged write is already in the log, so the data is saved up to now.</summary>
+    public static void LastSave(ref RespOutput output, CommandRouter router, CommandArguments arguments) =>
+        output.Integer(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());
+}

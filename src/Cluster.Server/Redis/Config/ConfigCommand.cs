@@ -1,0 +1,103 @@
+using System.Text;
+using Cluster.Server.Redis.Protocol;
+using Cluster.Server.Redis.Shared;
+
+namespace Cluster.Server.Redis.Config;
+
+/// <summary>CONFIG and its subcommands, over <see cref="ConfigSettings"/>.</summary>
+internal static class ConfigCommand
+{
+    private const int PatternsMax = 1024;
+    private const int ValueBytesMax = 16 * 1024;
+    private const string NeverRewritten = "ERR CONFIG REWRITE is not supported: a node never writes its configuration files";
+
+    /// <summary>A change reads a value and writes it back, so two at once could lose one.</summary>
+    private static readonly Lock Changing = new();
+
+    public static void Config(CommandRouter router, CommandArguments arguments)
+    {
+        if (arguments.Is(1, "SET"u8) && arguments.Count >= 4)
+        {
+            if (Set(router, arguments) is { } error) router.Fail(error);
+            return;
+        }
+
+        int from = router.Round.LocalLength;
+        var output = router.Round.BeginLocal();
+        if (arguments.Is(1, "GET"u8) && arguments.Count >= 3) Get(ref output, router.Services, arguments);
+        else if (arguments.Is(1, "RESETSTAT"u8) && arguments.Count == 2)
+        {
+            router.Services.ResetStatistics();
+            output.Ok();
+        }
+        else if (arguments.Is(1, "REWRITE"u8) && arguments.Count == 2)
+            output.OkUnless(router.Services.Share is null ? NeverRewritten : null);
+        else Subcommands.HelpOrRefuse(ref output, "config", arguments);
+        output.Flush();
+        router.Round.EndLocal(from);
+    }
+
+    private static void Get(ref RespOutput output, RespServices services, CommandArguments arguments)
+    {
+        if (arguments.Count - 2 > PatternsMax)
+        {
+            output.Error($"ERR CONFIG GET takes at most {PatternsMax} patterns");
+            return;
+        }
+
+        var patterns = new List<byte[]>();
+        for (int i = 2; i < arguments.Count; i++) patterns.Add(Encoding.ASCII.GetBytes(arguments.Text(i).ToLowerInvariant()));
+        var found = new SortedList<string, string>(StringComparer.Ordinal);
+        foreach (var setting in ConfigSettings.All)
+        {
+            foreach (string name in setting.Alias is null ? [setting.Name] : (string[])[setting.Name, setting.Alias])
+            {
+                byte[] bytes = Encoding.ASCII.GetBytes(name);
+                bool isWanted = patterns.Exists(pattern => GlobPattern.Matches(pattern, bytes));
+                if (isWanted && setting.Get(services) is { } value) found.Add(name, value);
+            }
+        }
+
+        output.MapHeader(found.Count);
+        foreach (var (name, value) in found) output.Pair(name, value);
+    }
+
+    /// <summary>Applies all values or none. Returns an error, or null if it has replied.</summary>
+    private static string? Set(CommandRouter router, CommandArguments arguments)
+    {
+        var services = router.Services;
+        if (arguments.Count % 2 != 0) return "ERR syntax error";
+        var settings = new List<ConfigSetting>();
+        for (int i = 2; i < arguments.Count; i += 2)
+        {
+            if (ConfigSettings.Find(arguments.Text(i).ToLowerInvariant()) is not { } setting)
+                return $"ERR Unknown option or number of arguments for CONFIG SET - '{arguments.Text(i)}'";
+            if (settings.Contains(setting)) return Failure(arguments.Text(i), "duplicate parameter");
+            if (arguments[i + 1].Length > ValueBytesMax) return Failure(arguments.Text(i), $"a value has at most {ValueBytesMax} bytes");
+            settings.Add(setting);
+        }
+
+        var (changes, values) = (new List<Action>(), new List<string>());
+        for (int i = 2; i < arguments.Count; i += 2)
+        {
+            values.Add(Encoding.Latin1.GetString(arguments[i + 1]));
+            var change = settings[changes.Count].Check(services, values[^1]);
+            if (change.Apply is null) return Failure(arguments.Text(i), change.Refusal!);
+            changes.Add(change.Apply);
+        }
+
+        if (services.Share is not null)
+        {
+            SharedCommands.SetSettings(router, settings.Zip(values));
+            return null;
+        }
+
+        changes.Add(() => EvictionSettings.Publish(services));
+        lock (Changing) changes.ForEach(apply => apply());
+        PushSettings.Confirm(router, arguments);
+        return null;
+    }
+
+    private static string Failure(string name, string reason) =>
+        $"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}";
+}

@@ -1,0 +1,71 @@
+using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Routing;
+
+namespace Cluster.Server.Redis.Diagnostics;
+
+/// <summary>How often a command was refused because it needed several shards, with a recent example. A part of the HTTP API.</summary>
+internal sealed record CrossShardRefusals(string Command, long Count, string Client, SampleKey[] Keys)
+{
+    /// <summary>One line for each command, from the reports of all nodes.</summary>
+    public static IEnumerable<string> Advice(IEnumerable<CrossShardRefusals> all) => all.GroupBy(one => one.Command)
+        .Select(same => same.MaxBy(one => one.Count)! with { Count = same.Sum(one => one.Count) })
+        .OrderByDescending(sum => sum.Count).Select(sum => $"{sum}");
+
+    /// <summary>The finding, a colon, and the remedy.</summary>
+    public override string ToString() =>
+        $"{Command} was refused {(Count == 1 ? "once" : $"{Count} times")} because it needs several shards (CROSSSLOT): "
+        + $"it came from {Client}"
+        + (Keys is [] ? "" : $" with {string.Join<SampleKey>(", ", Keys)} in database {Keys[0].Database}")
+        + ". `cluster reshard --standalone` makes the cluster work like one Redis, for clients that are not in cluster mode";
+}
+
+/// <summary>
+/// The commands of this node's clients that one Redis would have run. Many libraries hide that error, so the operator must see it.
+/// A command is listed until the shards change, or for an hour after its last refusal. Thread-safe.
+/// </summary>
+internal sealed class CrossShardReport(Action<CrossShardRefusals> log)
+{
+    private readonly Dictionary<string, Entry> _entries = new(StringComparer.OrdinalIgnoreCase);
+
+    public long Total { get; private set; }
+
+    /// <summary>For the errors of shards. Those about scripts have the code that Redis Cluster gives them.</summary>
+    public static bool IsRefusal(ReadOnlySpan<byte> error) =>
+        error.StartsWith("CROSSSLOT "u8) || error.IndexOf("a non local key"u8) >= 0 || error.IndexOf("concerns all shards"u8) >= 0;
+
+    /// <summary>Once a minute for each command, it returns what to give the client and its keys to. That logs them.</summary>
+    public Action<ClientSession, SampleKey[]>? Count(string command, ShardMap map)
+    {
+        long now = Environment.TickCount64;
+        lock (_entries)
+        {
+            if (!_entries.TryGetValue(command, out var entry) || !entry.IsCurrent(map))
+                _entries[command] = entry = new Entry(command.ToUpperInvariant(), map, log);
+            (Total, entry.Count, entry.LastAt) = (Total + 1, entry.Count + 1, now);
+            if (now < entry.QuietUntil) return null;
+            entry.QuietUntil = now + TimeSpan.MillisecondsPerMinute;
+            return entry.Describe;
+        }
+    }
+
+    /// <summary>Null if there are none.</summary>
+    public CrossShardRefusals[]? Recent(ShardMap? map)
+    {
+        lock (_entries)
+        {
+            var current = _entries.Values.Where(entry => entry.IsCurrent(map) && entry.Example is not null);
+            return current.Select(entry => entry.Example! with { Count = entry.Count }).ToArray() is [_, ..] some ? some : null;
+        }
+    }
+
+    private sealed class Entry(string command, ShardMap refusedBy, Action<CrossShardRefusals> log)
+    {
+        public long Count, LastAt, QuietUntil;
+        public volatile CrossShardRefusals? Example;
+
+        public bool IsCurrent(ShardMap? map) =>
+            map?.Stage == refusedBy.Stage && Environment.TickCount64 - LastAt < TimeSpan.MillisecondsPerHour;
+
+        public void Describe(ClientSession client, SampleKey[] keys) => log(Example = new(command, Count, client.Description, keys));
+    }
+}

@@ -1,0 +1,219 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Cluster.Actors.Archive;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Shards.Core;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Keys;
+using Cluster.Commands.Scripting;
+using Cluster.Server.Http;
+using Cluster.Server.Redis;
+using Cluster.Server.Redis.Config;
+using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Redis.Sentinels;
+using Cluster.Server.Redis.Shared;
+using Cluster.Shards.Upkeep.Eviction;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Cluster.Node.Resp;
+
+/// <summary>How a node serves a key whose shard it does not lead.</summary>
+public enum Routing
+{
+    Forward,
+    Redirect,
+}
+
+/// <summary>The shards of the node, once they are known. Replaced as a whole.</summary>
+/// <param name="Router">Where commands go.</param>
+/// <param name="Directory">What this node knows of each shard's leader.</param>
+public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
+{
+    /// <summary>The links to other nodes, for operators.</summary>
+    public LinkDirectory Links { get; init; } = new();
+
+    /// <summary>For readers of changes; null without actors.</summary>
+    public ChangeFeed? Changes { get; init; }
+
+    /// <summary>Limits and history of replication slots; null without actors.</summary>
+    public SlotManagerClient? Slots { get; init; }
+
+    /// <summary>Null: this node archives nothing.</summary>
+    public ArchiveContext? Archive { get; init; }
+}
+
+/// <summary>Everything that the connections of a node share.</summary>
+public sealed class RespServices(Guid nodeId, string nodeName, string version, Routing routing, ITopologyView topology, RespMetrics metrics)
+{
+    private volatile RespBackend? _backend;
+    private volatile string _loading = "LOADING the node is starting";
+    private long _lastClientId;
+
+    public Guid NodeId { get; } = nodeId;
+
+    public string NodeName { get; } = nodeName;
+
+    public string Version { get; } = version;
+
+    internal SpareSessions SpareSessions { get; } = new(TimeProvider.System);
+
+    public Routing Routing { get; } = routing;
+
+    /// <summary>The value that is set holds unless the cluster has committed another.</summary>
+    public Identity Identity
+    {
+        get => Topology.IsStandalone is { } isStandalone ? (isStandalone ? Identity.Standalone : Identity.Cluster) : field;
+        init;
+    }
+
+    /// <summary>Where clients connect. A port that the system chooses is known only once the node listens.</summary>
+    public Func<(string Host, int Port)> Listener { get; init; } = static () => ("", 0);
+
+    /// <summary>Set for the connections of the Sentinel port.</summary>
+    internal Sentinel? Sentinel { get; init; }
+
+    /// <summary>The mode in HELLO and INFO.</summary>
+    public string Mode => Sentinel is not null ? "sentinel" : Identity == Identity.Cluster ? "cluster" : "standalone";
+
+    /// <summary>The commit policy of new connections.</summary>
+    public WritePolicy DefaultPolicy { get; init; } = WritePolicy.Quorum;
+
+    internal AccessControl Access { get; init; } = new([]);
+
+    internal AuditLog Audit { get; init; } = new(NullLogger.Instance);
+
+    /// <summary>Null while users and settings belong to this node.</summary>
+    internal SharedCommit? Share { get; set; }
+
+    /// <summary>Returns null until the node listens.</summary>
+    internal Func<PortsDocument?> Ports { get; init; } = static () => null;
+
+    /// <summary>The staleness limit of new connections. Zero means no limit.</summary>
+    public TimeSpan MaxStaleness { get; init; }
+
+    /// <summary>cluster.resp.readonly</summary>
+    internal bool BeginsReadOnly { get; init; }
+
+    /// <summary>The key scope of new connections.</summary>
+    public KeyScope KeyScope { get; set; }
+
+    /// <summary>As <see cref="Environment.TickCount64"/>. Null at a node's first start.</summary>
+    internal long? RestartedAt { get; set; }
+
+    public TimeSpan WriteTimeout { get; init; } = new ShardSettings().WriteTimeout;
+
+    public ITopologyView Topology { get; } = topology;
+
+    public RespMetrics Metrics { get; } = metrics;
+
+    /// <summary>How seldom a batch with writes is traced; 0: never.</summary>
+    internal int TraceOneIn { get; init; }
+
+    public SessionIssuer Sessions { get; init; } = new();
+
+    public DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
+
+    /// <summary>While a script has run this long on this node, other commands get BUSY. With 0 they never do.</summary>
+    internal long BusyReplyMillis { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The scripts that clients have sent through this node.</summary>
+    internal ScriptCache<NodeScript> Scripts { get; } = new(countMax: 4096, bytesMax: MemoryBudget.Scale(32 << 20));
+
+    public ClientRegistry Clients { get; } = new();
+
+    internal ClientPause Pause => field ?? Interlocked.CompareExchange(ref field, new ClientPause(this), null) ?? field;
+
+    /// <summary>The shards get it through <see cref="EvictionSettings.Publish"/>.</summary>
+    internal DataLimit DataLimit { get; set; } = DataLimit.None;
+
+    /// <summary>INFO shows the managed heap as used_memory, in place of the live data.</summary>
+    internal bool ReportsHeap { get; init; }
+
+    internal DataStatistics Data => field ?? Interlocked.CompareExchange(ref field, new DataStatistics(this), null) ?? field;
+
+    internal SlowLog SlowLog { get; } = new();
+
+    internal LatencyMonitor Latency { get; } = new();
+
+    internal ErrorCounts Errors { get; } = new();
+
+    internal CrossShardReport CrossShard => field ?? Interlocked.CompareExchange(ref field, new(Audit.Refused), null) ?? field;
+
+    /// <summary>What CONFIG SET gave the settings without an effect, by name.</summary>
+    internal ConcurrentDictionary<string, string> IgnoredSettings { get; } = new();
+
+    /// <summary>Replaced before the first client connects.</summary>
+    internal ClientGuard Guard { get; set; } = new(ClientLimits.None);
+
+    /// <summary>Null while the shards are not known or not open; commands that need one are answered with <see cref="Loading"/>.</summary>
+    public RespBackend? Backend
+    {
+        get => _backend;
+        set
+        {
+            if (value?.Router.Broker is { } broker)
+            {
+                broker.ScriptsFlushed = (Action)Scripts.Clear + value.Router.Code.Clear;
+                broker.ScriptAsks = (ref call) =>
+                {
+                    if (call.Is(0, "PUBSUB"u8)) PublishCommands.Describe(ref call.Reply, call.Arguments, broker, onAllNodes: true);
+                    else call.Reply.Text(InfoCommand.TextOf(new CommandRouter(this, new(0, null, null)), call.Arguments));
+                };
+                // The caller may be gone or unknown. Libraries parse the fields of the entry's client, so a blank one stands in.
+                broker.ClientDenied = (client, reason, user, denied) => Access.Log.Add(
+                    reason.ToString().ToLowerInvariant(), "lua", denied, user, Clients.Find(client) ?? ApplyDefaults(new(0, null, null)));
+            }
+
+            _backend = value;
+        }
+    }
+
+    /// <summary>New connections are not read until this completes, so a quick start rejects no client.</summary>
+    public Task Admission { get; set; } = Task.CompletedTask;
+
+    /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
+    public string Loading
+    {
+        get => _backend is not null && Access.IsBehind ? "LOADING " + AccessControl.BehindText : _loading;
+        set => _loading = value;
+    }
+
+    /// <summary>CONFIG RESETSTAT. It concerns INFO only: the counters of /metrics never go back.</summary>
+    internal void ResetStatistics()
+    {
+        Clients.ResetCounts();
+        Metrics.ResetStatistics();
+        Errors.Reset();
+        Data.Reset();
+        Access.Log.ResetTotals();
+    }
+
+    internal TrackingTable Tracking { get; } = new();
+
+    internal Monitors Monitors { get; } = new();
+
+    internal ClientSession NewSession(EndPoint? remote, EndPoint? local) =>
+        ApplyDefaults(new ClientSession(Interlocked.Increment(ref _lastClientId), remote, local));
+
+    /// <summary>Gives a connection this node's defaults. They apply even to commands forwarded to other nodes.</summary>
+    internal ClientSession ApplyDefaults(ClientSession session)
+    {
+        Access.SignOut(session);
+        (session.Policy, session.MaxStaleness, session.Scope) = (DefaultPolicy, MaxStaleness, KeyScope);
+        session.ReadOnly = session.IsReadOnlyUnasked = BeginsReadOnly;
+        return session;
+    }
+
+    /// <summary>The level that the stored topology required at the start. Null if there was none.</summary>
+    internal int? StoredLevel { get; init; }
+
+    /// <summary>No node has a second database (M9). A client that ignores a refused SELECT has always had its keys in the first.</summary>
+    internal bool PredatesDatabases =>
+        (Backend is null ? StoredLevel : Math.Max(Topology.Level, Topology.RequiredLevel)) is > 0 and < FeatureLevels.PeerRequests;
+
+    /// <summary>How many a client can select. A starting node may not know its level yet, and libraries never repeat a SELECT.</summary>
+    internal int Databases =>
+        (Backend is null ? StoredLevel : Topology.Level) < FeatureLevels.PeerRequests ? 1 : Cluster.Commands.Keys.Databases.Count;
+}

@@ -1,0 +1,40 @@
+using System.Text;
+using Cluster.Actors.PubSub;
+
+namespace Cluster.Server.Redis.Sentinels;
+
+/// <summary>
+/// Tells Sentinel clients which node to use. Any node would serve them, so an outdated answer does no harm. The leader of shard 0 is named,
+/// because all nodes agree on it and it reaches a majority.
+/// </summary>
+internal sealed class Sentinel(string masterName, ITopologyView topology)
+{
+    /// <summary>Sentinel clients send a few short commands.</summary>
+    private const long ClientBytesMax = 16 << 20;
+
+    private NodeView? _announced;
+
+    public string MasterName => masterName;
+
+    /// <summary>Apart from the channels of applications.</summary>
+    public Broker Events { get; } = new();
+
+    /// <summary>Null during an election, and while this node is cut off. Clients then ask the next Sentinel.</summary>
+    public NodeView? Master => topology.Current.Primary;
+
+    /// <summary>What the connections of the Sentinel port share. It has no shards, so no command there can reach data.</summary>
+    public static RespServices ServicesBeside(RespServices node, string masterName) =>
+        new(node.NodeId, node.NodeName, node.Version, node.Routing, node.Topology, new RespMetrics())
+        {
+            Sentinel = new Sentinel(masterName, node.Topology),
+            Guard = new ClientGuard(node.Guard.Limits with { MemoryBytesMax = ClientBytesMax }),
+        };
+
+    public void AnnounceChange()
+    {
+        if (Master is not { } master || Interlocked.Exchange(ref _announced, master) is not { } old || old.Resp == master.Resp) return;
+        var (from, to) = (ClusterCommands.Split(old.Resp), ClusterCommands.Split(master.Resp));
+        byte[] message = Encoding.UTF8.GetBytes($"{masterName} {from.Host} {from.Port} {to.Host} {to.Port}");
+        Events.Publish(TopicKind.Channel, "+switch-master"u8, message, out _);
+    }
+}

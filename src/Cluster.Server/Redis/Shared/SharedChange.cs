@@ -1,0 +1,30 @@
+using System.Text;
+
+namespace Cluster.Server.Redis.Shared;
+
+/// <summary>What one command changes in the <see cref="SharedDocument"/>, all or nothing. It travels to the meta leader as JSON.</summary>
+internal sealed record SharedChange
+{
+    /// <summary>Rises with each change that a node sends.</summary>
+    public long Stamp { get; init; }
+
+    public UserChange? User { get; init; }
+
+    public string[] Deleted { get; init; } = [];
+
+    public Dictionary<string, string> Settings { get; init; } = [];
+
+    /// <inheritdoc cref="SharedDocument.Fallback"/>
+    public string? Fallback { get; init; }
+}
+
+/// <param name="Start">The line that the rules apply to if the cluster does not keep that user yet.</param>
+internal sealed record UserChange(string Name, string[] Rules, string? Start, bool StartsWithAllChannels)
+{
+    /// <summary>Passwords leave the node only as hashes.</summary>
+    public static UserChange Of(AccessControl access, string name, IEnumerable<string> rules) =>
+        new(name, [.. rules.Select(Hashed)], access.Unshared(name)?.ToString(), access.StartsWithAllChannels);
+
+    private static string Hashed(string rule) =>
+        rule is ['>' or '<', .. var password] ? (rule[0] == '>' ? "#" : "!") + UserRules.HashOf(Encoding.Latin1.GetBytes(password)) : rule;
+}

@@ -1,0 +1,46 @@
+using Cluster.Server.Redis.Config;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Redis.Shared;
+
+/// <summary>Puts the cluster's users and settings into force on this node. Not thread-safe.</summary>
+internal sealed class SharedCopy(RespServices services, ILogger log)
+{
+    private readonly Dictionary<string, string> _settings = [];
+    private Dictionary<string, UserRules> _usersByLine = [];
+    private SharedConfig? _adopted;
+
+    public SharedDocument Document { get; private set; } = new();
+
+    public void AdoptUsers(SharedConfig stored)
+    {
+        if (stored == _adopted) return;
+        (_adopted, Document) = (stored, SharedDocument.Read(stored));
+        _usersByLine = Document.Users
+            .ToDictionary(user => user.Value, user => _usersByLine.GetValueOrDefault(user.Value) ?? Parse(user.Key, user.Value));
+        services.Access.Share(_usersByLine.Values, Document.Fallback is { } line ? Parse(AccessControl.DefaultName, line) : null);
+        ClientKill.CloseRevoked(services, caller: null);
+    }
+
+    /// <summary>Some settings spread to other nodes by themselves, so the caller must know that the document is not outdated.</summary>
+    public void AdoptSettings()
+    {
+        foreach (var (key, value) in Document.Settings)
+        {
+            if (_settings.GetValueOrDefault(key) == value) continue;
+            _settings[key] = value;
+            var change = ConfigSettings.Find(key.Split(' ')[0])?.Check(services, value) ?? ConfigChange.Refused("this release lacks it");
+            if (change.Apply is { } apply) apply();
+            else log.LogWarning("the cluster's setting {Name} = {Value} does not hold on this node: {Cause}", key, value, change.Refusal);
+        }
+
+        EvictionSettings.Publish(services);
+    }
+
+    private UserRules Parse(string name, string line)
+    {
+        if (UserRules.Parse(line) is { } rules) return rules;
+        log.LogError("the user {User} is off on this node, because it has a rule that this release lacks", name);
+        return UserRules.Nothing(name);
+    }
+}

@@ -1,0 +1,26 @@
+namespace Cluster.Server.Settings;
+
+/// <summary>Refuses paths with control characters: "C:\temp\new" holds a tab and a line feed.</summary>
+internal static class PathRules
+{
+    public static readonly string[] Keys =
+    [
+        "cluster.data-dir", "cluster.secret-file", "cluster.tls.certificate", "cluster.tls.key", "cluster.archive.url",
+        "cluster.archive.test-restore-identity", "cluster.persistence.journal.folder", "cluster.persistence.snapshot-store.folder",
+        "cluster.sqlite.dir", ClientSettings.AclFileKey,
+    ];
+
+    public static void Check(SettingsReader reader)
+    {
+        foreach (string key in Keys)
+        {
+            string path = reader.Text(key);
+            if (path is "~" or ['~', '/' or '\\', ..])
+                reader.Warnings.Add($"{key} names a folder '~' in the working directory; write out the path of the home directory");
+            if (!path.Any(char.IsControl)) continue;
+            // An existing folder with such a name may hold data.
+            if (!Path.Exists(path)) throw reader.Wrong(key, @"a path without control characters (in quotes a backslash is written \\)");
+            reader.Warnings.Add($"{key} has a control character in its path: {Definition.Quote(path)}");
+        }
+    }
+}

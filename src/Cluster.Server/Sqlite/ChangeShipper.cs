@@ -1,0 +1,113 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Sql;
+using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Stores;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>Appends what applications commit to a writer file to the page log. Blocks; one caller at a time.</summary>
+internal sealed class ChangeShipper : IDisposable
+{
+    private const int CheckpointFrames = 1000;
+    private const long TruncateWalBytes = 256L << 20;
+
+    /// <summary>Every attempt to truncate blocks writers while a long reader is open.</summary>
+    private const long TruncateRetryMillis = 30_000;
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _path;
+    private readonly PageLogWriter _log;
+    private readonly DatabaseFolder _folder;
+    private readonly DatabaseCapture _capture;
+
+    /// <summary>A checkpoint captures under SQLite's write lock, which must not be held while a quorum is awaited.</summary>
+    private readonly Queue<(PageLogEntry Entry, Spool Content, Guid[] Calls)> _captured = [];
+    private long _truncatesAfter;
+
+    /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No application knows it yet.</param>
+    /// <param name="checksums">Of that state.</param>
+    /// <exception cref="InvalidDataException">The file does not match them.</exception>
+    public ChangeShipper(string path, PageChecksums checksums, PageLogWriter log, DatabaseFolder folder)
+    {
+        (_path, _log, _folder) = (path, log, folder);
+        if (log.Head.Position == 0) File.WriteAllBytes(path, []);
+        _capture = DatabaseCapture.Open(path, BusyTimeout, checksums);
+        if (log.Head.Position == 0) return;
+        try
+        {
+            _capture.AssumeCaptured();
+            _capture.Capture(change => throw new InvalidDataException($"{path}: {change.FullCopyReason}"));
+        }
+        catch
+        {
+            _capture.Abandon();
+            throw;
+        }
+    }
+
+    /// <summary>Called for every page that is encoded.</summary>
+    public required Action OnProgress { get; init; }
+
+    public Receipts Receipts { get; } = new();
+
+    /// <summary>On return the log holds every transaction that was committed before the call.</summary>
+    /// <exception cref="InvalidDataException">The file was changed outside SQLite, or a captured change was damaged.</exception>
+    public void Sync()
+    {
+        if (_capture.IsReplaced) throw new InvalidDataException($"{_path} or its WAL was deleted or replaced");
+        var finished = Receipts.Finished();
+        _capture.Capture(Encode);
+        while (_captured.TryPeek(out var next))
+        {
+            using var content = next.Content.OpenRead();
+            try
+            {
+                byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
+                _log.AppendAsync(next.Entry, content, note, CancellationToken.None).Await();
+            }
+            catch (LtxException e)
+            {
+                throw new InvalidDataException(e.Message, e);
+            }
+
+            _captured.Dequeue().Content.Dispose();
+        }
+
+        Receipts.Forget(finished);
+    }
+
+    public void CheckpointIfDue()
+    {
+        if (_capture.WalFrames < CheckpointFrames) return;
+        bool truncate = _capture.WalFileBytes > TruncateWalBytes && Environment.TickCount64 >= _truncatesAfter;
+        if (!_capture.Checkpoint(truncate, Encode) && truncate) _truncatesAfter = Environment.TickCount64 + TruncateRetryMillis;
+    }
+
+    public void Dispose()
+    {
+        _capture.Abandon();
+        while (_captured.TryDequeue(out var next)) next.Content.Dispose();
+    }
+
+    private void Encode(DatabaseChange change)
+    {
+        var calls = Receipts.Begun();
+        long number = _log.Head.Position + _captured.Count + 1;
+        // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
+        if (number > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        var content = new Spool(_folder.Work, CancellationToken.None);
+        try
+        {
+            var time = TimeProvider.System.GetUtcNow();
+            change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
+            _captured.Enqueue((new PageLogEntry(0, number, number, content.Bytes, time), content, calls));
+        }
+        catch
+        {
+            content.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,260 @@
+using System.Diagnostics;
+using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogs;
+using Cluster.Sqlite.Capture;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>What a database needs to know of its node.</summary>
+internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, bool> CanReach)
+{
+    /// <summary>Every commit would wait for a reader that was the writer.</summary>
+    public Func<bool> IsReader { get; init; } = static () => false;
+
+    /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
+    public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a planned move of the writer waits for an open transaction, such as a migration.</summary>
+    public TimeSpan TransactionTimeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a free lease is left to the shard's leader.</summary>
+    public TimeSpan VacancyTimeout { get; init; } = TimeSpan.FromSeconds(5);
+}
+
+/// <summary>
+/// One database on one node. It keeps the replica file current and decides when this node is the writer (docs/design/page-log.md).
+/// Invariants:
+///   I1 a writer file begins as the standby copy at exactly the position at which its lease began;
+///   I2 a writer file serves one lease and is never read into the log again;
+///   I3 a node that cannot prepare a writer leaves the lease free, and any other node takes it;
+///   I4 no lease begins for a database that is deleted.
+/// </summary>
+internal sealed class ClusterDatabase : IAsyncDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RestAfterFailures = TimeSpan.FromMinutes(5);
+
+    private readonly DatabaseContext _database;
+    private readonly DatabaseNode _node;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly DatabaseFollower _replica;
+    private readonly RepeatedStep _following;
+    private readonly RepeatedStep _leasing;
+    private readonly Task _running;
+    private readonly LocalHead _head;
+    private readonly FormerWriterFiles _former;
+    private volatile DatabaseWriter? _writer;
+    private volatile string? _loss;
+    private DatabaseFollower? _standby;
+
+    /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
+    private PageChecksums? _checksums;
+    private long _standbyUpdatedAt;
+    private (long Generation, long Revision, long At) _requested;
+    private (long Generation, long At) _vacancy = (-1, 0);
+    private (int Count, long At) _failedTakeovers;
+
+    public ClusterDatabase(DatabaseContext database, DatabaseNode node)
+    {
+        (_database, _node, _head) = (database, node, new LocalHead(database));
+        _former = new FormerWriterFiles(database);
+        _replica = new DatabaseFollower(database, database.Folder.Replica);
+        _following = new RepeatedStep("updating the replica file", database.Logger);
+        _leasing = new RepeatedStep("preparing the writer", database.Logger);
+        _running = Task.WhenAll(
+            _following.Start(() => _replica.Follow(_head.Refresh(_stop.Token), _stop.Token), PollInterval, _stop.Token),
+            new RepeatedStep("sealing a file", database.Logger).Start(() => _former.Seal(PollInterval), PollInterval, _stop.Token),
+            _leasing.Start(Step, PollInterval, _stop.Token));
+    }
+
+    public string Name => _database.Name;
+
+    public string Id => _database.Id;
+
+    public PageLog Log => _database.Log;
+
+    public int Shard => _database.Shard.Shard;
+
+    /// <summary>The newest that this node has seen.</summary>
+    public PageLogHead Head => _writer?.Head is { } own && own.Revision > _head.Current.Revision ? own : _head.Current;
+
+    public DatabaseWriter? Writer => _writer;
+
+    public string ReplicaPath => _database.Folder.Replica;
+
+    public string WorkFolder => _database.Folder.Work;
+
+    public string ReplicaToken => _database.Folder.ReplicaToken;
+
+    public long ReplicaPosition => _replica.Position;
+
+    public int SetAsideCount => _former.SetAsideCount;
+
+    public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay ?? _former.Problem
+        ?? (Head.Holder is var holder && (holder == _node.Id || _node.CanReach(holder))
+            ? null
+            : $"no writer is reachable; shard {Shard} needs a leader"
+                + (Id.Length > 0 ? "" : " that lists the database in cluster.sqlite.databases"));
+
+    /// <summary>Set while this node cannot read the log, and no other has had a file with which to become the writer.</summary>
+    public string? Loss => Head.Holder == Guid.Empty ? _loss : null;
+
+    private bool Leads => _database.Shard.State == ShardState.Leading;
+
+    /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
+    private bool Rests => _failedTakeovers.Count > 1 && Stopwatch.GetElapsedTime(_failedTakeovers.At) < RestAfterFailures;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+        await RepeatedStep.OnOwnThread(() =>
+        {
+            _writer?.Release(_node.ReleaseTimeout);
+            new RepeatedStep("closing the writer", _database.Logger).TryRun(EndWriter, CancellationToken.None);
+            _standby?.Dispose();
+            _checksums?.Dispose();
+            _former.Dispose();
+            _replica.Dispose();
+        }).ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    private void Step()
+    {
+        if (_node.FeatureLevel() < FeatureLevels.SystemKeys)
+            throw new IOException($"it needs feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        if (_writer is not { } writer)
+        {
+            if (_node.IsReader() && !Leads) FreeUnservedLease();
+            else StandBy();
+            return;
+        }
+
+        var head = _head.Refresh(_stop.Token);
+        if (_head.ReleaseRequested == writer.Head.Generation) writer.BeginRelease(_node.TransactionTimeout);
+        if (writer.HasEnded || head.Generation > writer.Head.Generation) EndWriter();
+    }
+
+    private void StandBy()
+    {
+        try
+        {
+            _standby ??= CreateStandby();
+            var head = _head.Refresh(_stop.Token);
+            bool goesFirst = Leads && !Rests;
+            if (!goesFirst) FreeUnservedLease();
+            if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return;
+            _standby.Follow(head, _stop.Token);
+            (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
+            if (goesFirst || head.Holder == Guid.Empty) TakeOver();
+        }
+        catch (Exception e) when (e is not (PageLogException or OperationCanceledException))
+        {
+            FreeUnservedLease(); // I3
+            bool isAbandoned = IsLeftFree(_head.Current) && Stopwatch.GetElapsedTime(_vacancy.At) >= 3 * _node.VacancyTimeout;
+            var cause = e.GetBaseException();
+            _loss = isAbandoned && cause is PageLogException { Problem: PageLogProblem.Unreadable } ? cause.Message : null;
+            throw;
+        }
+    }
+
+    private DatabaseFollower CreateStandby()
+    {
+        _database.Folder.Create();
+        _former.SetAside(); // I2
+        File.Delete(_database.Folder.Standby);
+        _checksums?.Dispose();
+        _checksums = PageChecksums.CreateTemporary(_database.Folder.Work);
+        return new DatabaseFollower(_database, _database.Folder.Standby, _checksums);
+    }
+
+    /// <summary>Ends a lease that is left from a crash or a failed writer. Only the leader judges that of another node.</summary>
+    private void FreeUnservedLease()
+    {
+        if (!IsUnserved(_head.Refresh(_stop.Token))) return;
+        var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
+        if (IsUnserved(head)) PageLogWriter.TryAcquireAsync(_database.Log, Guid.Empty, head.Generation, _stop.Token).Await()?.Dispose();
+
+        bool IsUnserved(PageLogHead at) => at.Holder == _node.Id || (Leads && at.Holder != Guid.Empty && !_node.CanReach(at.Holder));
+    }
+
+    private bool IsLeftFree(PageLogHead head)
+    {
+        if (head.Holder != Guid.Empty) return false;
+        if (_vacancy.Generation != head.Generation) _vacancy = (head.Generation, Stopwatch.GetTimestamp());
+        return Stopwatch.GetElapsedTime(_vacancy.At) / (Rests ? 2 : 1) >= _node.VacancyTimeout;
+    }
+
+    private void TakeOver()
+    {
+        // This read needs a quorum, so a deposed leader steps down before it disturbs the writer.
+        var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
+        var catalog = new DatabaseCatalog(Log.Keys).ReadAsync(local: false, _stop.Token).Await();
+        if (Id.Length > 0 ? catalog.IdOf(Name) != Id : catalog.IsDeleting(Name)) return; // I4
+        if (Leads && !Rests ? AwaitsRelease(head) : !IsLeftFree(head)) return;
+        var lifetime = new CancellationTokenSource();
+        PageLogWriter? lease = null;
+        try
+        {
+            using (_stop.Token.Register(lifetime.Cancel))
+                lease = PageLogWriter.TryAcquireAsync(_database.Log, _node.Id, head.Generation, lifetime.Token).Await();
+            if (lease is null) return;
+            PromoteStandby(lease.Head);
+            long position = lease.Head.Position;
+            _writer = new DatabaseWriter(_database, _checksums!, lease, lifetime);
+            _failedTakeovers = default;
+            _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", position, _writer.Path);
+        }
+        finally
+        {
+            if (_writer is null)
+            {
+                if (lease is not null) _failedTakeovers = (_failedTakeovers.Count + 1, Stopwatch.GetTimestamp());
+                lease?.Dispose();
+                lifetime.Dispose();
+            }
+        }
+    }
+
+    private bool AwaitsRelease(PageLogHead head)
+    {
+        if (head.Holder == _node.Id || !_node.CanReach(head.Holder)) return false;
+        if (_requested.Generation != head.Generation) _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
+        else if (_requested.Revision == head.Revision) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        _requested = (head.Generation, head.Revision, Stopwatch.GetTimestamp());
+        return true;
+    }
+
+    private void PromoteStandby(PageLogHead head)
+    {
+        _standby!.Follow(head, _stop.Token);
+        long position = _standby.Position;
+        _standby.Dispose();
+        _standby = null;
+        if (position != head.Position) throw new IOException($"the standby copy is at transaction {position}, not {head.Position}"); // I1
+        string path = _database.Folder.WriterFile(DatabaseFolder.LeaseOf(head));
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        if (position > 0) File.Move(_database.Folder.Standby, path);
+    }
+
+    private void EndWriter()
+    {
+        if (_writer is not { } writer) return;
+        _writer = null;
+        try
+        {
+            writer.Dispose();
+        }
+        finally
+        {
+            if (!writer.IsFullyReplicated) _former.Add(writer.Fence);
+        }
+
+        _database.Logger.LogInformation("lease {Lease} has ended", writer.Lease);
+        if (writer.IsFullyReplicated) Directory.Delete(Path.GetDirectoryName(writer.Path)!, recursive: true);
+        else _former.SetAside();
+    }
+}

@@ -1,0 +1,229 @@
+using Cluster.Actors;
+using Cluster.Actors.PageLogs;
+using Cluster.Commands.Placement;
+using Cluster.Node.Configuration;
+using Cluster.Node.SqliteCluster;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http.Status;
+using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.PageLogs;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>The SQLite databases of this node, from its configuration and the catalogs. Without any it never loads SQLite.</summary>
+internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
+{
+    private readonly SqliteClusterSettings _settings;
+    private readonly DatabaseRoot _root;
+    private readonly Dictionary<string, DatabaseFolder> _configured;
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>By shard, as a quorum has confirmed them.</summary>
+    private readonly Dictionary<int, CatalogState> _catalogs = [];
+    private readonly Action<ClusterDatabases> _onFirst;
+    private volatile ClusterDatabase[] _all = [];
+    private volatile Surroundings? _node;
+    private volatile string? _problem;
+    private Task? _watching;
+    private Task _closing = Task.CompletedTask;
+
+    /// <param name="onFirst">Called when the node gets its first database.</param>
+    /// <exception cref="SettingsException">The folder cannot be used.</exception>
+    public ClusterDatabases(ClusterSettings settings, Action<ClusterDatabases> onFirst)
+    {
+        (_settings, _root, _onFirst) = (settings.Sqlite, new DatabaseRoot(settings), onFirst);
+        try
+        {
+            _configured = _settings.Databases.ToDictionary(name => name, name => _root.Prepare(name, id: ""));
+        }
+        catch
+        {
+            _root.Dispose();
+            throw;
+        }
+    }
+
+    public SqlLimits Limits => _settings.Limits;
+
+    /// <summary>One creation at a time, so that a burst cannot pass the limit.</summary>
+    public SemaphoreSlim Creating { get; } = new(1);
+
+    /// <summary>Until then, only requests make this node read a catalog.</summary>
+    public bool IsWatching => _watching is not null;
+
+    /// <summary>Why it can neither run SQL nor change a catalog. Null if it can.</summary>
+    public string? Unavailability => _stop.IsCancellationRequested ? "the node is stopping"
+        : _node is null ? "the node is starting"
+        : _node.Self.FeatureLevel() >= FeatureLevels.PeerRequests ? null
+        : $"this needs feature level {FeatureLevels.PeerRequests}; upgrade all nodes and run `cluster level raise`";
+
+    /// <summary>Empty until the shards run.</summary>
+    public IReadOnlyList<ClusterDatabase> All => _all;
+
+    public IEnumerable<string> Alarms => _all
+        .Select(database => database.Problem is { } problem ? $"SQLite database {database.Name}: {problem}" : null)
+        .Append(_problem).OfType<string>();
+
+    public static string Missing(string name) =>
+        $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
+
+    public void Start(NodeContext context, RespServices resp, PeerClient peers, ILoggerFactory logs)
+    {
+        var (router, directory) = (context.Shards!.Router, context.Shards.Directory);
+        var clock = new MonotonicClock(context.Time);
+        double patience = 3 * context.Membership.LinkHeartbeat.TotalMicroseconds;
+        var node = new DatabaseNode(
+            context.Contact.Self.Id, () => context.Topology?.Content.Level ?? 0,
+            other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience))
+        {
+            IsReader = () => context.Topology?.Content.IsReader(context.Contact.Self.Id) == true,
+        };
+        lock (_gate)
+        {
+            if (_stop.IsCancellationRequested) return;
+            _node = new(node, router, directory, logs, new CatalogWatch(this, resp, peers, logs.CreateLogger("sqlite")));
+            foreach (var (name, folder) in _configured) Open(name, id: "", folder);
+            if (_root.WasUsed) Watch();
+        }
+    }
+
+    public bool IsConfigured(string name) => _configured.ContainsKey(name);
+
+    public ClusterDatabase? Find(string name) => Array.Find(_all, database => database.Name == name);
+
+    /// <summary>Null only if a quorum has confirmed that it does not exist.</summary>
+    /// <param name="confirm">Also asks about one that is open, which may have been deleted.</param>
+    public async ValueTask<ClusterDatabase?> FindAsync(string name, bool confirm, CancellationToken cancellation)
+    {
+        if (Find(name) is { } open && (!confirm || IsConfigured(name))) return open;
+        await RefreshAsync(PageLogName.SlotOf(name), cancellation).ConfigureAwait(false);
+        return Find(name);
+    }
+
+    /// <summary>The serving shards that can have a catalog.</summary>
+    public static IEnumerable<int> ShardsIn(ShardMap map) => map.Serving.Where(shard => map[shard].Keys.Has(0));
+
+    /// <summary>Needs a quorum only if the catalog has changed. After a move it reads that of one of the shard's children.</summary>
+    public async Task<CatalogState> FollowAsync(int shard, CancellationToken cancellation)
+    {
+        int slot = _node!.Router.Map[shard].Keys.SlotsOf(0).First;
+        var local = await CatalogAt(slot).ReadAsync(local: true, cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (_problem is null && _catalogs.TryGetValue(ShardAt(slot), out var known) && known.Revision >= local.Revision) return known;
+        }
+
+        return await RefreshAsync(slot, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Blocks. On Windows it fails while an application has a file open.</summary>
+    public void RemoveDeletedFolders()
+    {
+        foreach (var (name, id) in _root.ListCreated())
+        {
+            lock (_gate)
+            {
+                int shard = ShardAt(PageLogName.SlotOf(name));
+                if (!_closing.IsCompleted || !_catalogs.TryGetValue(shard, out var catalog) || catalog.IdOf(name) == id) continue;
+            }
+
+            _root.Delete(name, id);
+        }
+    }
+
+    public void WriteMetrics(MetricWriter to)
+    {
+        Each(to.Gauge("cluster_sqlite_healthy", "1 while the database has no alarm on this node."), db => db.Problem is null ? 1 : 0);
+        Each(to.Gauge("cluster_sqlite_writer", "1 while this node is the writer."), db => db.Writer is { IsEnding: false } ? 1 : 0);
+        Each(to.Gauge("cluster_sqlite_generation", "Generation of the newest lease."), db => db.Head.Generation);
+        Each(to.Gauge("cluster_sqlite_txid", "Newest committed transaction id that this node has seen."), db => db.Head.Position);
+        Each(to.Gauge("cluster_sqlite_replica_txid", "Transaction id of this node's replica file."), db => db.ReplicaPosition);
+        Each(to.Gauge("cluster_sqlite_log_bytes", "Bytes of the retained LTX files in the shard."), db => db.Head.Bytes);
+        Each(to.Gauge("cluster_sqlite_streams", "Open SQL streams on this node."), db => db.Writer?.Sql.Streams ?? 0);
+        Each(to.Counter("cluster_sqlite_set_aside_total", "Writer files that were set aside."), db => db.SetAsideCount);
+    }
+
+    /// <summary>Releases the leases. Call while the shards still run.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        Task[] ending;
+        lock (_gate) ending = [_closing, _watching ?? Task.CompletedTask, .. _all.Select(CloseAsync)];
+        await Task.WhenAll(ending).ConfigureAwait(false);
+        _root.Dispose();
+    }
+
+    private static Task CloseAsync(ClusterDatabase database) => database.DisposeAsync().AsTask();
+
+    private int ShardAt(int slot) => _node!.Router.Map.ShardOf(0, slot);
+
+    private DatabaseCatalog CatalogAt(int slot) => new(new RoutedShardKeys(_node!.Router, slot));
+
+    /// <summary>Reads the catalog of the shard that has the hash slot.</summary>
+    private async Task<CatalogState> RefreshAsync(int slot, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            int shard = ShardAt(slot);
+            var state = await CatalogAt(slot).ReadAsync(local: false, cancellation).ConfigureAwait(false);
+            lock (_gate)
+            {
+                // A parent's catalog must not undo what a child's has shown.
+                if (ShardAt(slot) == shard) return Adopt(shard, state);
+            }
+        }
+    }
+
+    private CatalogState Adopt(int shard, CatalogState state)
+    {
+        if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
+        if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
+        _catalogs[shard] = state;
+        var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
+        if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
+        if (!state.Databases.IsEmpty) Watch();
+        foreach (string name in state.Databases.Keys)
+            if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
+        _problem = null;
+        return state;
+    }
+
+    private DatabaseFolder Prepare(string name, string id)
+    {
+        try
+        {
+            return _root.Prepare(name, id);
+        }
+        catch (SettingsException e)
+        {
+            throw new PageLogException(PageLogProblem.Unavailable, _problem = $"SQLite database {name}: {e.Message}");
+        }
+    }
+
+    private void Open(string name, string id, DatabaseFolder folder)
+    {
+        var (log, logger) = (DatabaseContext.LogOf(_node!.Router, name), _node.Logs.CreateLogger($"sqlite/{name}"));
+        int slot = PageLogName.SlotOf(name);
+        var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger) { Id = id };
+        _all = [.. _all, new ClusterDatabase(context, _node.Self)];
+    }
+
+    private void Watch()
+    {
+        if (IsWatching) return;
+        _watching = Task.Run(() => _node!.Watch.RunAsync(_node.Router, _node.Shards, _stop.Token));
+        _onFirst(this);
+    }
+
+    private void Each(MetricWriter metric, Func<ClusterDatabase, long> value)
+    {
+        foreach (var database in _all) metric.Sample("database", database.Name, value(database));
+    }
+
+    private sealed record Surroundings(
+        DatabaseNode Self, ShardRouter Router, ShardDirectory Shards, ILoggerFactory Logs, CatalogWatch Watch);
+}

@@ -1,0 +1,18 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Node.SqliteCluster;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>What the parts of one database on this node share.</summary>
+internal sealed record DatabaseContext(
+    string Name, PageLog Log, Func<ShardCell> FindShard, DatabaseFolder Folder, SqliteClusterSettings Settings, ILogger Logger)
+{
+    /// <summary>From the catalog. Empty for a database of the configuration.</summary>
+    public string Id { get; init; } = "";
+
+    /// <summary>The one that has the log now.</summary>
+    public ShardCell Shard => FindShard();
+
+    public static PageLog LogOf(ShardRouter router, string name) => new(router, "sqlite", name);
+}

@@ -1,0 +1,105 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogs;
+using Cluster.Sqlite;
+using Cluster.Sqlite.Capture;
+using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Restore;
+using Cluster.Sqlite.Stores;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>
+/// Keeps a file at the newest state of the page log on this node. It trusts nothing on disk: its first update overwrites every page.
+/// Blocks; one caller at a time.
+/// </summary>
+/// <param name="checksums">Of the standby file. Null for the replica file, which applications read.</param>
+internal sealed class DatabaseFollower(DatabaseContext database, string path, PageChecksums? checksums = null) : IDisposable
+{
+    private const long SlowApplyMillis = 10_000;
+    private const UnixFileMode Writable = UnixFileMode.UserWrite | UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+
+    private DatabaseCopy? _copy;
+    private long? _firstRevision;
+    private long _clearedIn;
+    private long _position;
+    private long _applyingSince = long.MaxValue;
+
+    /// <summary>Any thread.</summary>
+    public long Position { get => Volatile.Read(ref _position); private set => Volatile.Write(ref _position, value); }
+
+    /// <summary>An alarm while an update takes too long. Any thread.</summary>
+    public string? Delay => Environment.TickCount64 - Volatile.Read(ref _applyingSince) > SlowApplyMillis
+        ? $"an update of {path} is slow or waits for a reader's transaction to end"
+        : null;
+
+    public void Follow(PageLogHead head, CancellationToken cancellation)
+    {
+        // After a restart the shard's local replica may be behind what the file has shown already.
+        _firstRevision ??= database.Log.ReadHeadAsync(cancellation).Await().Revision;
+        if (head.Revision < _firstRevision) return;
+        if (_copy is { IsDetached: true }) Dispose();
+        if (_copy is null || head.ClearedIn > _clearedIn) (Position, _clearedIn) = (0, head.ClearedIn);
+        if (head.Position <= Position) return;
+
+        if (_copy is null) database.Folder.Create();
+        var store = new PageLogStore(database.Log.Local);
+        var chain = ChainTo(head, store, cancellation);
+        using var merged = new Spool(database.Folder.Work, cancellation);
+        using (var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), database.Folder.Work, cancellation))
+            inputs.Open([.. chain]).WriteTo(merged, database.Folder.Work, cancellation);
+        Apply(merged, cancellation);
+        Position = (long)chain[^1].MaxTxId.Value;
+    }
+
+    public void Dispose() => Interlocked.Exchange(ref _copy, null)?.Dispose();
+
+    private static void ChangeMode(string file, Func<UnixFileMode, UnixFileMode> change)
+    {
+        if (OperatingSystem.IsWindows() || !File.Exists(file)) return;
+        var mode = File.GetUnixFileMode(file);
+        if (change(mode) != mode) File.SetUnixFileMode(file, change(mode));
+    }
+
+    private List<LtxFileInfo> ChainTo(PageLogHead head, PageLogStore store, CancellationToken cancellation)
+    {
+        var files = new List<LtxFileInfo>();
+        for (int level = 0; level < PageLogHead.LevelCount; level++)
+        {
+            if (head.Levels[level].Last > Position) files.AddRange(store.ListAsync(level, Position, cancellation).Await());
+            // An empty file starts from a snapshot. Any other takes the lowest levels that reach back to it.
+            if (Position == 0 && level < LtxFileInfo.SnapshotLevel) continue;
+            var chain = LtxChain.From(new TxId((ulong)Position), files);
+            if (chain.Count > 0 && (long)chain[^1].MaxTxId.Value >= head.Position) return chain;
+        }
+
+        throw new IOException($"the page log has no files that lead from transaction {Position} to {head.Position}");
+    }
+
+    private void Apply(Spool merged, CancellationToken cancellation)
+    {
+        using var changes = merged.OpenRead();
+        // DatabaseCopy would create it for this user alone, but the umask has to decide which applications may open it.
+        if (_copy is null && !File.Exists(path)) File.WriteAllBytes(path, []);
+        Volatile.Write(ref _applyingSince, Environment.TickCount64);
+        try
+        {
+            // SQLite gives an empty -wal or -shm file the mode of the database.
+            foreach (string file in Position == 0 ? (string[])[path, path + "-wal", path + "-shm"] : [])
+                ChangeMode(file, mode => mode | UnixFileMode.UserWrite);
+            (_copy ??= new DatabaseCopy(path, checksums)).Apply(changes, cancellation);
+
+            // No lock keeps writers out while the node is stopped.
+            if (Position == 0 && checksums is null) ChangeMode(path, mode => mode & ~Writable);
+        }
+        catch (SqliteException e) when (e.IsDamage)
+        {
+            Dispose();
+            throw;
+        }
+        finally
+        {
+            Volatile.Write(ref _applyingSince, long.MaxValue);
+        }
+    }
+}

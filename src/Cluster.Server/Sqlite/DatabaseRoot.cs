@@ -1,0 +1,65 @@
+using Cluster.Node.Configuration;
+using Cluster.Server.PageLogs;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>The folder of a node's databases. It is created and locked for the first of them.</summary>
+internal sealed class DatabaseRoot(ClusterSettings settings) : IDisposable
+{
+    private const string Created = ".created-";
+
+    private readonly string _path =
+        settings.Sqlite.Folder.Length > 0 ? Path.GetFullPath(settings.Sqlite.Folder) : Path.Combine(settings.DataDir, "sqlite");
+
+    private FileStream? _lock;
+
+    public bool WasUsed => File.Exists(LockFile);
+
+    private string LockFile => Path.Combine(_path, "sqlite.lock");
+
+    /// <param name="id">Empty for a database of the configuration.</param>
+    /// <exception cref="SettingsException">The folder cannot be used.</exception>
+    public DatabaseFolder Prepare(string name, string id)
+    {
+        try
+        {
+            Lock();
+            var folder = new DatabaseFolder(PathOf(name, id), name, settings.Sqlite.KeepSetAside);
+            folder.ResetWork();
+            return folder;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new SettingsException($"cluster.sqlite.dir: each node needs a writable folder of its own: {e.Message}");
+        }
+    }
+
+    /// <summary>The folders of databases that are not from the configuration.</summary>
+    public List<(string Name, string Id)> ListCreated() =>
+    [
+        .. from folder in Directory.Exists(_path) ? Directory.GetDirectories(_path, $"*{Created}*") : []
+           let parts = Path.GetFileName(folder).Split(Created, 2)
+           where parts is [var name, { Length: 16 } id] && PageLogName.IsValid(name) && id.All(char.IsAsciiHexDigitLower)
+           select (parts[0], parts[1]),
+    ];
+
+    public void Delete(string name, string id)
+    {
+        Lock();
+        var folder = new DirectoryInfo(PathOf(name, id));
+
+        // Windows deletes no read-only file, such as the replica.
+        foreach (var file in folder.GetFiles().Where(file => file.IsReadOnly)) file.IsReadOnly = false;
+        folder.Delete(recursive: true);
+    }
+
+    public void Dispose() => _lock?.Dispose();
+
+    private string PathOf(string name, string id) => Path.Combine(_path, id.Length > 0 ? name + Created + id : name);
+
+    private void Lock() => LazyInitializer.EnsureInitialized(ref _lock, () =>
+    {
+        DatabaseFolder.CreateParent(_path);
+        return File.Open(LockFile, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+    });
+}

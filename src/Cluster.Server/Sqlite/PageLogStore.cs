@@ -1,0 +1,77 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogs;
+using Cluster.Sqlite;
+using Cluster.Sqlite.Stores;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Sqlite;
+using Cluster.Storage.Threading;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>A page log as a store of LTX files, for restores and compaction. Without a writer it is read-only.</summary>
+internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = null, string? workFolder = null) : IReplicaStore
+{
+    public string Type => "cluster";
+
+    public string Address => log.Name;
+
+    private PageLogWriter Writer =>
+        writer ?? throw new ObjectStoreException(ObjectStoreProblem.Denied, "write", Address, "it needs the lease");
+
+    public Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation = default) =>
+        ListAsync(level, 0, cancellation);
+
+    public async Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, long after, CancellationToken cancellation) =>
+        [.. (await TranslateAsync(log.ListAsync(level, after, cancellation)).ConfigureAwait(false)).Select(FileOf)];
+
+    public async Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation = default)
+    {
+        Task<byte[]> Read(long part) => TranslateAsync(log.ReadPartAsync(file.Level, (long)file.MaxTxId.Value, part, cancellation));
+        return new PartStream(await Read(0).ConfigureAwait(false), file.Bytes, Read);
+    }
+
+    public async Task<LtxFileInfo> WriteAsync(
+        int level, TxId min, TxId max, DateTimeOffset timestamp, Action<Stream> write, CancellationToken cancellation = default)
+    {
+        using var spool = new Spool(workFolder, cancellation);
+        await WorkerPool.Shared.RunAsync(() => write(spool), cancellation).ConfigureAwait(false);
+        using var content = spool.OpenRead();
+        var entry = new PageLogEntry(level, (long)min.Value, (long)max.Value, content.Length, timestamp);
+        await Writer.AppendAsync(entry, content, cancellation).ConfigureAwait(false);
+        return FileOf(entry);
+    }
+
+    /// <summary>The files must be the oldest of their levels, as those of retention are.</summary>
+    public async Task DeleteAsync(IReadOnlyList<LtxFileInfo> files, CancellationToken cancellation = default)
+    {
+        foreach (var level in files.GroupBy(file => file.Level))
+            await Writer.TrimAsync(level.Key, (long)level.Max(file => file.MaxTxId.Value)).ConfigureAwait(false);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        (log as IDisposable)?.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private static LtxFileInfo FileOf(PageLogEntry entry) =>
+        new(entry.Level, new TxId((ulong)entry.First), new TxId((ulong)entry.Last), entry.Bytes, entry.Time);
+
+    private async Task<T> TranslateAsync<T>(Task<T> read)
+    {
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        catch (PageLogException e)
+        {
+            var problem = e.Problem switch
+            {
+                PageLogProblem.NotFound => ObjectStoreProblem.NotFound,
+                PageLogProblem.Unavailable => ObjectStoreProblem.Unavailable,
+                _ => ObjectStoreProblem.Invalid,
+            };
+            throw new ObjectStoreException(problem, "read", Address, e.Message, e);
+        }
+    }
+}

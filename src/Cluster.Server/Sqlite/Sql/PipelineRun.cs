@@ -1,0 +1,270 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>Runs the requests of one call on its stream. <see cref="HranaReply"/> lists the outcomes.</summary>
+internal sealed class PipelineRun(
+    Guid id, HranaSession session, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget,
+    CancellationToken cancellation)
+{
+    private static readonly TimeSpan LockPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly HranaStatement WithoutRows = new(WantRows: false);
+
+    /// <summary>Outlasts a checkpoint, also for a client that has no time left.</summary>
+    private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(100);
+
+    private readonly long _clientWaitsUntil = Environment.TickCount64 + (session.WaitMs ?? uint.MaxValue);
+    private readonly long _clientDeadline = Environment.TickCount64 + (session.RunMs ?? uint.MaxValue);
+    private long _deadline;
+
+    /// <summary>The state that the client's open reader shows, or will show.</summary>
+    private string? _snapshot = session.Snapshot;
+    private bool _hasReader;
+    private bool _isCommitting;
+
+    /// <summary>A commit has begun. Until then the call can be repeated.</summary>
+    public bool MayHaveCommitted { get; private set; }
+
+    /// <summary>It has outcomes from outside a write transaction that is still open.</summary>
+    public bool NeedsSync { get; private set; }
+
+    public HranaSession Session => session;
+
+    /// <summary>The receipt of a resting baton that works once.</summary>
+    public Guid? Baton { get; init; }
+
+    /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
+    public uint? State { get; private set; }
+
+    private FileStates States => writer.Sql.States;
+
+    private TimeSpan Wait => TimeSpan.FromMilliseconds(
+        Math.Min(limits.Wait.TotalMilliseconds, Math.Max(_clientWaitsUntil - Environment.TickCount64, WaitMin.TotalMilliseconds)));
+
+    public async Task<object?[]> RunAsync(HranaRequest[] requests)
+    {
+        var outcomes = new object?[requests.Length];
+        if (!session.Holds || _snapshot is null || stream.Snapshot!.IsOverdue) stream.Snapshot!.Release();
+        if (stream.Snapshot.IsHeld) State = stream.Snapshot.State;
+        for (int i = 0; i < requests.Length; i++) outcomes[i] = await OutcomeAsync(requests[i]).ConfigureAwait(false);
+        if (session.Holds && stream.Snapshot is not { IsHeld: true }) State = null;
+        return outcomes;
+    }
+
+    /// <summary>Null while the statement may run. Any thread.</summary>
+    public StatementException? Timeout() =>
+        SqlLimits.IsPast(_clientDeadline) ? TimeIsOver("the command's timeout")
+        : cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline)
+            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
+            : null;
+
+    /// <summary>Is asked before any commit reaches the file.</summary>
+    public bool MayCommit()
+    {
+        if (stream.IsReadOnlyTransaction) return false;
+        if (!MayHaveCommitted) writer.Sql.BeginCommits(id, Baton);
+        return MayHaveCommitted = _isCommitting = true;
+    }
+
+    private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
+
+    private async ValueTask<object?> OutcomeAsync(HranaRequest request)
+    {
+        try
+        {
+            switch (request.Type)
+            {
+                case "execute":
+                    return await ExecuteAsync(stream.TextOf(request.Stmt!.Sql, request.Stmt.SqlId), request.Stmt).ConfigureAwait(false);
+                case "batch":
+                    return await BatchAsync(request.Batch!.Steps).ConfigureAwait(false);
+                case "sequence":
+                    for (var text = stream.TextOf(request.Sql, request.SqlId); !text.IsEmpty;)
+                        await ExecuteAsync(text, WithoutRows, isOnly: false).ConfigureAwait(false);
+                    return null;
+                case "describe":
+                    NeedsSync |= !stream.HasTurn;
+                    stream.Connection.RefreshSchema();
+                    using (var statement = Prepare(stream.TextOf(request.Sql, request.SqlId), true)) return statement.Describe(budget);
+                case "get_autocommit":
+                    return !stream.IsInTransaction;
+                case "store_sql":
+                    stream.Store(request.SqlId!.Value, request.Sql!);
+                    return null;
+                case "close_sql":
+                    stream.Forget(request.SqlId!.Value);
+                    return null;
+                case "upload":
+                    CheckRight();
+                    stream.Upload.Append(request.Part!);
+                    return null;
+                case "import":
+                    await ImportAsync(request.Replaces).ConfigureAwait(false);
+                    return null;
+                default:
+                    NeedsSync |= stream.HasTurn;
+                    stream.Dispose();
+                    return null;
+            }
+        }
+        catch (StatementException e)
+        {
+            return budget.Admit(e);
+        }
+    }
+
+    private async ValueTask<object?[]> BatchAsync(HranaStep[] steps)
+    {
+        var outcomes = new object?[steps.Length];
+        foreach (var (i, step) in steps.Index())
+        {
+            if (step.Condition is null || Holds(step.Condition))
+                outcomes[i] = await OutcomeAsync(new("execute", step.Stmt)).ConfigureAwait(false);
+        }
+
+        return outcomes;
+
+        bool Holds(HranaCondition condition) => condition.Type switch
+        {
+            "ok" => outcomes[condition.Step!.Value] is StatementResult,
+            "error" => outcomes[condition.Step!.Value] is StatementException,
+            "not" => !Holds(condition.Cond!),
+            "and" => condition.Conds!.All(Holds),
+            "or" => condition.Conds!.Any(Holds),
+            _ => !stream.IsInTransaction,
+        };
+    }
+
+    private async ValueTask<StatementResult> ExecuteAsync(SqlText text, HranaStatement request, bool isOnly = true)
+    {
+        var (hadTurn, wasInTransaction, beginsReadOnly) = (stream.HasTurn, stream.IsInTransaction, text.TakeReadOnlyMode());
+        bool writes = false;
+        try
+        {
+            using var statement = Prepare(text, isOnly);
+            statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
+            writes = statement.Writes;
+            if (writes) CheckRight();
+            if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
+            StatementResult? result = null;
+            bool TryRun() => (result = TryRunInSnapshot(statement, request.WantRows != false)) is not null;
+            await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
+            stream.IsReadOnlyTransaction |= beginsReadOnly;
+            return result!;
+        }
+        catch (StatementException e)
+        {
+            await SqlThreads.Enter();
+            if (e.PrimaryCode is SQLITE_BUSY or SQLITE_READONLY && !hadTurn) stream.ReleaseTurn();
+
+            // Such a statement may have stayed in its transaction, or ended it. What the client sends next must not commit on its own.
+            bool isCutShort = e.PrimaryCode is SQLITE_INTERRUPT or SQLITE_TOOBIG or SQLITE_NOMEM or SQLITE_FULL or SQLITE_IOERR;
+            if (isCutShort) stream.Snapshot?.Release(); // An interruption lasts while any statement is unfinished.
+            if (isCutShort && wasInTransaction && (writes || !stream.IsInTransaction)) stream.Dispose();
+            if (e.ExtendedCode == SQLITE_BUSY_SNAPSHOT && session.Holds && !wasInTransaction) throw StatementException.SnapshotLost();
+            throw;
+        }
+        finally
+        {
+            stream.FollowTransaction(limits.Transaction);
+            NeedsSync |= !stream.HasTurn;
+        }
+    }
+
+    private StatementResult? TryRunInSnapshot(SqlStatement statement, bool wantsRows)
+    {
+        var (snapshot, before) = (stream.Connection.Snapshot, States.Current);
+        if (!snapshot.IsReading && !_hasReader) snapshot.State = before;
+
+        // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
+        if (session.Holds && !snapshot.IsHeld && !statement.IsSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
+            throw StatementException.SnapshotLost();
+        _isCommitting = false;
+        try
+        {
+            var result = stream.Connection.TryRun(statement, wantsRows, budget, this);
+            _hasReader |= result is { HasSnapshot: true };
+            return result;
+        }
+        finally
+        {
+            if (_isCommitting && stream.HasTurn && before == snapshot.State && States.Current != before) FollowOwnCommit(snapshot);
+            State = snapshot.State;
+        }
+    }
+
+    /// <summary>The snapshot is taken anew before the turn ends, so that the client's loop holds back no checkpoint.</summary>
+    private void FollowOwnCommit(ReaderSnapshot snapshot)
+    {
+        snapshot.State++;
+        if (!snapshot.IsHeld) return;
+        snapshot.Release();
+        snapshot.TryHold(_snapshot = States.NameOf(snapshot.State.GetValueOrDefault(), txid: null), States, limits.Transaction);
+    }
+
+    private async ValueTask UntilUnlockedAsync(Func<bool> attempt)
+    {
+        for (long end = SqlLimits.After(Wait); ;)
+        {
+            await SqlThreads.Enter();
+            StartClock();
+            if (attempt()) return;
+            if (SqlLimits.IsPast(end)) throw Busy();
+
+            // A checkpoint, the end of the lease, or an application that has opened the file.
+            await Task.Delay(LockPoll, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends the stream.</summary>
+    private async ValueTask ImportAsync(bool replaces)
+    {
+        using var ending = stream;
+        NeedsSync = true;
+        CheckRight();
+        using var source = stream.Upload.Open(limits);
+        StartClock();
+        _deadline = SqlLimits.After(limits.Transaction);
+        source.CheckContent(this);
+        if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
+        await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
+        writer.Sql.RetireConnections();
+    }
+
+    private SqlStatement Prepare(SqlText text, bool isOnly)
+    {
+        if (SqlLimits.IsPast(stream.TransactionDeadline)) stream.Dispose();
+        if (text.IsEmpty) throw new StatementException(SQLITE_ERROR, "the SQL has no statement", "SQL_NO_STATEMENT");
+        StartClock();
+        var statement = stream.Connection.Prepare(text, this);
+        if (!isOnly || text.IsEmpty) return statement;
+        statement.Dispose();
+        throw new StatementException(SQLITE_ERROR, "the SQL has several statements; send a batch or a sequence", "SQL_MANY_STATEMENTS");
+    }
+
+    private void CheckRight()
+    {
+        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, Caller.WhyOnlyReadsSql(stream.User.Name));
+        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
+    }
+
+    private async ValueTask TakeTurnAsync()
+    {
+        bool hasTurn = await stream.TryTakeTurnAsync(Wait, cancellation).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        if (!hasTurn) throw Busy();
+
+        // Otherwise the queue would never leave the write lock to the fence.
+        if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
+    }
+
+    private void StartClock()
+    {
+        cancellation.ThrowIfCancellationRequested();
+        SqlThreads.PassOnNext();
+        _deadline = Math.Min(SqlLimits.After(limits.Statement), stream.TransactionDeadline);
+    }
+
+    private StatementException Busy() => new(SQLITE_BUSY, "database is locked"
+        + (session.WaitMs <= limits.Wait.TotalMilliseconds ? "" : ": other transactions have outlasted cluster.sqlite.limits.wait"));
+}

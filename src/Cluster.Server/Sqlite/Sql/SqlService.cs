@@ -1,0 +1,125 @@
+using System.Security.Cryptography;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>
+/// Serves calls under one lease (docs/design/sql.md). Thread-safe.
+/// Invariant: a reply leaves only after a sync that began after its last statement, unless all of it is provisional.
+/// </summary>
+internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer, FileStates states, CancellationToken lifetime)
+    : IDisposable
+{
+    private const int BatonDigits = 48;
+
+    private readonly SqlLimits _limits = database.Settings.Limits;
+    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
+    private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
+    private int _committing;
+
+    public FileStates States => states;
+
+    public int Streams => _streams.Count;
+
+    /// <summary>No call is between its first write and its reply. During a release no other begins to write.</summary>
+    public bool IsQuiet => !_streams.HasWriter && Volatile.Read(ref _committing) == 0;
+
+    /// <param name="memory">Covers the reply until the caller has sent it.</param>
+    /// <exception cref="SqlCallException">The call has no reply.</exception>
+    public async Task<SqlReply> RunAsync(SqlCall call, MemoryLease memory, CancellationToken aborted)
+    {
+        var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
+        bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
+        var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
+        var state = pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton);
+        Guid? once = null;
+        SqlStream? stream = null;
+        PipelineRun? run = null;
+        try
+        {
+            // The provider shows a baton again only if its request has changed nothing.
+            if (pipeline is { Baton: not null, Session: null } && state is not null && UsedBatons.ReceiptOf(state.Id) is var shown)
+            {
+                if (await _used.TryAddAsync(shown, ended.Token).ConfigureAwait(false)) once = shown;
+                else state = null;
+            }
+
+            stream = state is not null
+                ? await _streams.OpenAsync(call.User, state, ended.Token).ConfigureAwait(false)
+                : _streams.Resume(pipeline.Baton!, call.User);
+            await SqlThreads.Enter();
+            run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token) { Baton = once };
+            var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
+            string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
+            SqlReply Reply(long? synced) => HranaReply.Write(
+                database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
+                pipeline.Requests, outcomes, call.IsCursor, results);
+            var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
+            if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
+            long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
+            if (reply is null || run.Session.Holds) reply = Reply(txid);
+            if (!stream.IsClosed) _streams.Park(baton!, stream);
+            stream = null;
+            return reply with { Txid = txid };
+        }
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException)
+        {
+            if (once is { } unused && run is not { MayHaveCommitted: true }) _used.Remove(unused);
+            bool hasEnded = e is OperationCanceledException || writer.IsEnding;
+            int status = hasEnded ? SqlCallException.NotWriter : SqlCallException.NotCommitted;
+            throw new SqlCallException(
+                run is { MayHaveCommitted: true } ? SqlCallException.Unknown : status, hasEnded ? "the writer is changing" : e.Message);
+        }
+        finally
+        {
+            if (stream is not null)
+            {
+                Finish(reply: default);
+                stream.Dispose();
+                results.Rows.Dispose();
+            }
+
+            if (run is { MayHaveCommitted: true }) Interlocked.Decrement(ref _committing);
+        }
+
+        void Finish(ReadOnlyMemory<byte> reply)
+        {
+            if (once is { } baton) writer.Receipts.Finish(baton, reply: default);
+            writer.Receipts.Finish(call.Id, reply);
+        }
+    }
+
+    /// <summary>Call before the first commit of a call.</summary>
+    public void BeginCommits(Guid call, Guid? baton)
+    {
+        Interlocked.Increment(ref _committing);
+        writer.Receipts.Begin(call);
+
+        // In this order, or a call that is made again because no sync names it could find its baton used.
+        if (baton is { } used) writer.Receipts.Begin(used);
+    }
+
+    /// <inheritdoc cref="SqlStreams.RetireConnections"/>
+    public void RetireConnections() => _streams.RetireConnections();
+
+    /// <summary>Call after the lifetime has ended.</summary>
+    public void Dispose()
+    {
+        _streams.Dispose();
+        States.Dispose();
+    }
+
+    /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>
+    private async Task<long> SyncAsync(CancellationToken aborted)
+    {
+        var sync = writer.SyncAsync();
+        while (true)
+        {
+            long revision = writer.Head.Revision;
+            await ((Task)sync).WaitAsync(_limits.Wait, aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (sync.IsCompleted) return await sync.ConfigureAwait(false) ?? throw new OperationCanceledException();
+            aborted.ThrowIfCancellationRequested();
+            if (revision == writer.Head.Revision) throw new TimeoutException(writer.Problem ?? "the writer reaches no quorum");
+        }
+    }
+}

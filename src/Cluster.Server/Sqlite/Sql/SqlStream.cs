@@ -1,0 +1,91 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>What lasts between the calls of one client: a connection, its transaction, and stored SQL. One call at a time.</summary>
+/// <param name="giveBack">Takes the connection in the end.</param>
+internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTurn turn, string folder, Action giveBack) : IDisposable
+{
+    private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20, RestingLengthMax = 2048;
+
+    private readonly Dictionary<int, string> _stored = connection.State.Stored;
+    private int _storedLength = connection.State.Stored.Values.Sum(sql => sql.Length);
+    private Upload? _upload;
+
+    public Upload Upload => IsClosed ? throw Closed() : _upload ??= new(folder);
+
+    public SqlUser User => user;
+
+    public SqlConnection Connection => IsClosed ? throw Closed() : connection;
+
+    /// <summary>Null once the connection may serve another stream.</summary>
+    public ReaderSnapshot? Snapshot => IsClosed ? null : connection.Snapshot;
+
+    public bool IsClosed { get; private set; }
+
+    public bool IsInTransaction => !IsClosed && !connection.IsAutocommit;
+
+    public bool HasTurn { get; private set; }
+
+    public bool IsReadOnlyTransaction { get; set; }
+
+    public long TransactionDeadline { get; private set; } = long.MaxValue;
+
+    public async ValueTask<bool> TryTakeTurnAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        HasTurn = await turn.TryTakeAsync(timeout, cancellation).ConfigureAwait(false);
+
+    public void ReleaseTurn()
+    {
+        if (HasTurn) turn.Release();
+        HasTurn = false;
+    }
+
+    /// <summary>Call after each statement.</summary>
+    public void FollowTransaction(TimeSpan limit)
+    {
+        if (IsInTransaction)
+        {
+            TransactionDeadline = Math.Min(TransactionDeadline, SqlLimits.After(limit));
+            return;
+        }
+
+        (TransactionDeadline, IsReadOnlyTransaction) = (long.MaxValue, false);
+        ReleaseTurn();
+    }
+
+    public void Store(int id, string sql)
+    {
+        if (_stored.Count >= StoredTextsMax || _storedLength + sql.Length > StoredLengthMax)
+            throw new StatementException(SQLITE_TOOBIG, $"a stream stores {StoredTextsMax} texts with {StoredLengthMax} characters in all");
+        if (!_stored.TryAdd(id, sql)) throw new StatementException(SQLITE_ERROR, $"sql_id {id} is in use", "SQL_EXISTS");
+        _storedLength += sql.Length;
+    }
+
+    public void Forget(int id) => _storedLength -= _stored.Remove(id, out string? sql) ? sql.Length : 0;
+
+    public SqlText TextOf(string? sql, int? id) => new(
+        sql ?? _stored.GetValueOrDefault(id!.Value) ?? throw new StatementException(SQLITE_ERROR, $"no sql_id {id}", "SQL_NOT_FOUND"));
+
+    /// <summary>Gives up the connection, if a baton can hold all the state. Returns that baton.</summary>
+    public string? TryRest()
+    {
+        if (IsClosed || _upload is not null || _storedLength > RestingLengthMax || !connection.TrySaveState()) return null;
+        connection.State.Id = Random.Shared.NextInt64();
+        string baton = connection.State.ToBaton();
+        Dispose();
+        return baton;
+    }
+
+    public void Dispose()
+    {
+        if (IsClosed) return;
+        IsClosed = true;
+        connection.Snapshot.Release();
+        giveBack();
+        ReleaseTurn();
+        _upload?.Dispose();
+    }
+
+    private static StatementException Closed() =>
+        new(SQLITE_ABORT, "the stream is closed, and its open transaction was rolled back", "STREAM_CLOSED");
+}

@@ -1,0 +1,30 @@
+using static SQLitePCL.raw;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>One statement has failed. The other requests of its pipeline still run.</summary>
+internal sealed class StatementException(int extendedCode, string message, string? code = null) : Exception(message)
+{
+    private static readonly string[] Names =
+    [
+        "OK", "ERROR", "INTERNAL", "PERM", "ABORT", "BUSY", "LOCKED", "NOMEM", "READONLY", "INTERRUPT", "IOERR", "CORRUPT", "NOTFOUND",
+        "FULL", "CANTOPEN", "PROTOCOL", "EMPTY", "SCHEMA", "TOOBIG", "CONSTRAINT", "MISMATCH", "MISUSE", "NOLFS", "AUTH", "FORMAT", "RANGE",
+        "NOTADB",
+    ];
+
+    public int ExtendedCode => extendedCode;
+
+    public int PrimaryCode => extendedCode & 0xff;
+
+    public string Code => code ?? "SQLITE_" + (Names.ElementAtOrDefault(PrimaryCode) ?? "ERROR");
+
+    public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
+
+    public static StatementException SnapshotLost() => new(
+        SQLITE_BUSY_SNAPSHOT,
+        "database is locked: a reader of this connection is open, and the database or its writer has changed since that query. "
+            + "Close the reader first, or run both in one transaction",
+        "SNAPSHOT_LOST");
+
+    public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
+}

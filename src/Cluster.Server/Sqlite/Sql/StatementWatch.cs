@@ -1,0 +1,97 @@
+using Cluster.Storage;
+using Cluster.Storage.Platform;
+using SQLitePCL;
+using static SQLitePCL.raw;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>
+/// Ends a statement that takes too much time, memory or disk space. SQLite looks for an interruption only in loops. So another thread
+/// also lowers the connection's limits, which fails the next large value or subquery.
+/// Invariant: nothing changes after <see cref="End"/>, which precedes a commit. So what was computed under those limits is never stored.
+/// </summary>
+internal sealed class StatementWatch(sqlite3 db, string folder, SqlLimits limits)
+{
+    /// <summary>By default a node refuses writes at half of this.</summary>
+    private const long DiskReserveBytes = 256 << 20;
+
+    /// <summary>A statement may take this much of the reserve, so that rows can be deleted on a disk that is nearly full.</summary>
+    public const long DiskGraceBytes = 32 << 20;
+
+    /// <summary>Where SQLite sorts, and keeps temporary tables.</summary>
+    private static readonly string SortFolder = Array.Find(
+        [Environment.GetEnvironmentVariable("SQLITE_TMPDIR"), Environment.GetEnvironmentVariable("TMPDIR"), "/var/tmp"], Directory.Exists)
+        ?? Path.GetTempPath();
+
+    private readonly Lock _gate = new();
+    private Func<StatementException?>? _timeout;
+    private (long Memory, long Free, long SortFree)? _first;
+    private (int Length, int Columns)? _lowered;
+    private volatile StatementException? _cause;
+    private bool _mayForce;
+
+    public StatementException? Cause => _cause;
+
+    /// <summary>For SQLite's progress handler.</summary>
+    public bool MustStop => _timeout is { } timeout && (_cause ?? timeout()) is { } cause && (_cause = cause) is not null;
+
+    /// <summary>Null if the folder has room.</summary>
+    public static StatementException? CheckDisk(string folder, long freeBefore = long.MaxValue) =>
+        FreeBytes(folder) < Math.Min(DiskReserveBytes, freeBefore - DiskGraceBytes)
+            ? new(SQLITE_FULL, $"the statement would fill the node's disk: less than {DiskReserveBytes >> 20} MiB are free in {folder}")
+            : null;
+
+    /// <param name="timeout">The error once the time is over. Any thread.</param>
+    /// <param name="mayForce">False for a statement that can take effect without a commit hook.</param>
+    public void Begin(Func<StatementException?> timeout, bool mayForce)
+    {
+        lock (_gate) (_timeout, _mayForce, _first, _cause) = (timeout, mayForce, null, null);
+    }
+
+    /// <summary>Returns why the statement was stopped.</summary>
+    public StatementException? End()
+    {
+        lock (_gate)
+        {
+            if (_lowered is var (length, columns)) SetLimits(length, columns);
+            (_timeout, _lowered) = (null, null);
+            return _cause;
+        }
+    }
+
+    /// <summary>Another thread calls this at short intervals.</summary>
+    public void Check()
+    {
+        lock (_gate)
+        {
+            if (_timeout is null || (_cause ?? _timeout() ?? CheckGrowth()) is not { } cause) return;
+            _cause = cause;
+            if (!_mayForce) return;
+            _lowered ??= SetLimits(0, 0);
+            sqlite3_interrupt(db);
+        }
+    }
+
+    private static long FreeBytes(string folder)
+    {
+        try
+        {
+            return CurrentPlatform.Files.FreeBytes(folder);
+        }
+        catch (Exception e) when (e is IOException or StorageException)
+        {
+            return long.MaxValue; // A statement that needs the folder reports what is wrong with it.
+        }
+    }
+
+    private StatementException? CheckGrowth()
+    {
+        var first = _first ??= (sqlite3_memory_used(), FreeBytes(folder), FreeBytes(SortFolder));
+        return sqlite3_memory_used() - first.Memory > MemoryBudget.Scale(limits.MemoryBytes)
+            ? StatementException.NoMemory()
+            : CheckDisk(folder, first.Free) ?? CheckDisk(SortFolder, first.SortFree);
+    }
+
+    private (int, int) SetLimits(int length, int columns) =>
+        (sqlite3_limit(db, SQLITE_LIMIT_LENGTH, length), sqlite3_limit(db, SQLITE_LIMIT_COLUMN, columns));
+}

@@ -1,0 +1,57 @@
+using Cluster.Actors.PageLogs;
+
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>
+/// The resting batons that this writer has seen last, and those with which earlier writers have committed last. A client that shows one
+/// again has missed a reply, and would repeat a write or continue outside its transaction. Thread-safe.
+/// Invariant: a sync that holds a commit of a call also names its baton. Without a commit, the next writer has no trace of the call, as
+/// if it had never arrived.
+/// </summary>
+/// <param name="start">The head at which the lease began.</param>
+internal sealed class UsedBatons(PageLog log, PageLogHead start, CancellationToken lifetime)
+{
+    private const int InheritedSyncsMax = 1 << 14, NotesPerRead = 64;
+
+    private readonly Lock _gate = new();
+    private HashSet<Guid> _newer = [], _older = [];
+    private Task? _inheriting;
+
+    /// <summary>Its name among the receipts. No call has such an id.</summary>
+    public static Guid ReceiptOf(long id) => new(0, 0, 0, BitConverter.GetBytes(id));
+
+    /// <summary>The first call reads the log, so a database without such clients pays nothing.</summary>
+    public async ValueTask<bool> TryAddAsync(Guid baton, CancellationToken cancellation)
+    {
+        Task inheriting;
+        lock (_gate) inheriting = _inheriting is null or { IsFaulted: true } ? _inheriting = Task.Run(InheritAsync, lifetime) : _inheriting;
+        await inheriting.WaitAsync(cancellation).ConfigureAwait(false);
+        return TryAdd(baton);
+    }
+
+    /// <summary>For a call that has changed nothing, and is made again.</summary>
+    public void Remove(Guid baton)
+    {
+        lock (_gate) _ = _newer.Remove(baton) || _older.Remove(baton);
+    }
+
+    private bool TryAdd(Guid baton)
+    {
+        lock (_gate)
+        {
+            if (_newer.Count >= MemoryBudget.Scale(1 << 16)) (_older, _newer) = (_newer, []);
+            return !_older.Contains(baton) && _newer.Add(baton);
+        }
+    }
+
+    private async Task InheritAsync()
+    {
+        for (long done = Math.Max(start.Levels[0].Start, start.Position - InheritedSyncsMax); done < start.Position; done += NotesPerRead)
+        {
+            int count = (int)Math.Min(NotesPerRead, start.Position - done);
+            var notes = await log.ReadNotesAsync(done + 1, count, lifetime).ConfigureAwait(false);
+            foreach (var receipt in notes.OfType<byte[]>().SelectMany(Receipts.Read))
+                if (receipt.Call.Version == 0) TryAdd(receipt.Call);
+        }
+    }
+}

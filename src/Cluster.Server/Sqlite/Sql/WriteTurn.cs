@@ -1,0 +1,48 @@
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>Lets one stream write at a time, in the order of arrival. The next one continues on a thread that may run SQL.</summary>
+internal sealed class WriteTurn
+{
+    private readonly LinkedList<TaskCompletionSource> _waiting = [];
+    private bool _isTaken;
+
+    public bool IsTaken
+    {
+        get
+        {
+            lock (_waiting) return _isTaken;
+        }
+    }
+
+    /// <summary>False after the timeout or a cancellation.</summary>
+    public async ValueTask<bool> TryTakeAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        LinkedListNode<TaskCompletionSource> place;
+        lock (_waiting)
+        {
+            if (!_isTaken) return _isTaken = true;
+            place = _waiting.AddLast(new TaskCompletionSource());
+        }
+
+        await place.Value.Task.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_waiting)
+        {
+            if (place.List is null) return true;
+            _waiting.Remove(place);
+            return false;
+        }
+    }
+
+    public void Release()
+    {
+        TaskCompletionSource? next;
+        lock (_waiting)
+        {
+            next = _waiting.First?.Value;
+            if (next is null) _isTaken = false;
+            else _waiting.RemoveFirst();
+        }
+
+        if (next is not null) SqlThreads.RunNext(next.SetResult);
+    }
+}

@@ -1,0 +1,15 @@
+namespace Cluster.Server.Sqlite;
+
+/// <summary>A database as one node sees it. Only its writer has a path and a lease.</summary>
+internal sealed record DatabaseDocument(
+    string Name, int Shard, string Role, string? Path, string? Lease, string? WriterNode, string? WriterHttp,
+    long Generation, long Txid, string? ReplicaPath, long ReplicaTxid, long LogBytes, string? Problem,
+    string? Id = null, string? ReplicaToken = null);
+
+internal sealed record DatabaseList(DatabaseDocument[] Databases);
+
+/// <summary>The LTX files of one level.</summary>
+internal sealed record LevelDocument(LevelDocument.FileRow[] Files)
+{
+    public sealed record FileRow(long MinTxid, long MaxTxid, long Bytes, DateTimeOffset Time);
+}

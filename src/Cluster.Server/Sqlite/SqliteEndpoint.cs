@@ -1,0 +1,207 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Server.Http;
+using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Sql;
+using Cluster.Storage.Platform;
+using Microsoft.AspNetCore.Http;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Sqlite;
+
+/// <summary>The routes below /api/sqlite (docs/sqlite/cluster.md). A node also serves the logs of unlisted databases.</summary>
+internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context)
+{
+    public const string Path = "/api/sqlite";
+
+    private static readonly TimeSpan ReplicaPoll = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1);
+
+    private readonly string _name = context.RouteValue("database");
+    private CancellationToken _timeout;
+
+    public async Task HandleAsync(Func<SqliteEndpoint, Task> handle)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        timeout.CancelAfter(resp.WriteTimeout);
+        _timeout = timeout.Token;
+        try
+        {
+            if (resp.Backend is null) throw new PageLogException(PageLogProblem.Unavailable, "the node is starting");
+            await handle(this).ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException e)
+        {
+            await FailAsync(e.StatusCode, e.Message).ConfigureAwait(false);
+        }
+        catch (PageLogException e)
+        {
+            await FailAsync(e.Problem == PageLogProblem.NotFound ? Status404NotFound : Status503ServiceUnavailable, e.Message)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
+        {
+            const string cause = "not done within cluster.write-timeout: the shard is busy or has no quorum. Repeat the request";
+            await FailAsync(Status503ServiceUnavailable, cause).ConfigureAwait(false);
+        }
+    }
+
+    public Task RefuseAsync() =>
+        context.Response.Headers.Allow is [var allowed] ? FailAsync(Status405MethodNotAllowed, $"expected {allowed}")
+        : context.RouteValue("unknown") is "v1/execute" or "v1/batch" or "v2/pipeline" or "v3/pipeline"
+            ? SqlEndpoint.AdviseSlashAsync(context)
+        : FailAsync(Status404NotFound, "not found");
+
+    public async Task ListAsync()
+    {
+        // The list is this node's view, so it does not fail for a shard without a quorum.
+        var unread = databases.IsWatching ? [] : ClusterDatabases.ShardsIn(resp.Backend!.Router.Map);
+        var reads = unread.Select(Task (shard) => databases.FollowAsync(shard, _timeout));
+        await Task.WhenAll(reads).WaitAsync(ListPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ReplyAsync(new DatabaseList([.. databases.All.Where(IsShown).Select(StatusOf)])).ConfigureAwait(false);
+    }
+
+    public async Task StatusAsync()
+    {
+        bool isLatest = context.Query("txid") == "latest";
+        var database = await FindAsync(confirm: isLatest).ConfigureAwait(false);
+        long wanted = isLatest
+            ? (await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false)).Position
+            : Number("txid", context.Query("txid") ?? "0");
+        try
+        {
+            while (database.ReplicaPosition < wanted) await Task.Delay(ReplicaPoll, _timeout).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (database.Head.Position >= wanted)
+        {
+            string cause = database.Problem ?? "its update is slow or waits for a reader";
+            throw new BadHttpRequestException($"the replica file is behind: {cause}. Repeat the request", Status503ServiceUnavailable);
+        }
+
+        await ReplyAsync(StatusOf(database)).ConfigureAwait(false);
+    }
+
+    public async Task SyncAsync()
+    {
+        var database = await FindAsync(confirm: false).ConfigureAwait(false);
+        if (context.Query("lease") is not { Length: > 0 } lease)
+            throw new BadHttpRequestException($"expected ?lease=, with the value that {Path}/{database.Name} returned beside the path");
+        if (database.Writer is not { } writer || writer.Lease != lease
+            || await writer.SyncAsync().WaitAsync(_timeout).ConfigureAwait(false) is not { } position)
+        {
+            throw new BadHttpRequestException(
+                $"this node does not hold lease {lease}; unacknowledged transactions may be lost. See {Path}/{database.Name}",
+                Status409Conflict);
+        }
+
+        await ReplyAsync(new { txid = position }).ConfigureAwait(false);
+    }
+
+    public async Task CreateAsync()
+    {
+        var log = Log();
+        if (FileNames.Problem(_name) is { } problem) throw new BadHttpRequestException(problem);
+        bool created = false;
+        if (await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false) is null)
+        {
+            if (databases.Unavailability is { } cause) throw new PageLogException(PageLogProblem.Unavailable, cause);
+            await databases.Creating.WaitAsync(_timeout).ConfigureAwait(false);
+            try
+            {
+                if (databases.All.Count(other => other.Name != _name) >= databases.Limits.Databases)
+                    throw new BadHttpRequestException("the cluster has reached cluster.sqlite.limits.databases", Status409Conflict);
+                created = await new DatabaseCatalog(log.Keys).CreateAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
+                await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false);
+            }
+            finally
+            {
+                databases.Creating.Release();
+            }
+
+            await TellOthersAsync().ConfigureAwait(false);
+        }
+
+        await ReplyAsync(new { created }, created ? Status201Created : Status200OK).ConfigureAwait(false);
+    }
+
+    public async Task DeleteAsync()
+    {
+        var log = Log();
+        var catalog = new DatabaseCatalog(log.Keys);
+        var head = await log.ReadHeadAsync(_timeout).ConfigureAwait(false);
+        var entry = (await catalog.ReadAsync(local: false, _timeout).ConfigureAwait(false)).Databases.GetValueOrDefault(_name);
+        if (entry is null && head.Position == 0)
+            throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
+        // Release 0.2.0 let such a caller delete only the remains of a database that is no longer configured.
+        if (entry is not null && Caller.Of(context).LacksPassword)
+            throw new BadHttpRequestException(AnonymousRoutes.Advice, Status403Forbidden);
+        bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != resp.NodeId && context.Query("force") != "true";
+        if (isHeld || databases.IsConfigured(_name)) throw InUse();
+        if (entry is null && resp.Topology.Level < FeatureLevels.PeerRequests)
+        {
+            // Older nodes would not heed the mark.
+            if (!await DatabaseCatalog.TryClearAsync(log, head, resp.NodeId, _timeout).ConfigureAwait(false)) throw InUse();
+        }
+        else
+        {
+            await catalog.MarkDeletedAsync(_name, entry, _timeout).ConfigureAwait(false);
+            await Task.WhenAll(databases.FindAsync(_name, confirm: true, _timeout).AsTask(), TellOthersAsync()).ConfigureAwait(false);
+            await catalog.FinishDeletionAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
+        }
+
+        await ReplyAsync(new { deletedBytes = head.Bytes }).ConfigureAwait(false);
+
+        BadHttpRequestException InUse() => new(
+            $"{_name} is in use; remove it from cluster.sqlite.databases on every node. If its last writer crashed, add ?force=true",
+            Status409Conflict);
+    }
+
+    public async Task ListFilesAsync()
+    {
+        var entries = await Log().ListAsync(Level(), Number("after", context.Query("after") ?? "0"), _timeout).ConfigureAwait(false);
+        var files = entries.Select(entry => new LevelDocument.FileRow(entry.First, entry.Last, entry.Bytes, entry.Time));
+        await ReplyAsync(new LevelDocument([.. files])).ConfigureAwait(false);
+    }
+
+    public async Task SendPartAsync()
+    {
+        byte[] part = await Log().ReadPartAsync(Level(), Number("txid"), Number("part"), _timeout).ConfigureAwait(false);
+        await context.ReplyAsync(Status200OK, part, "application/octet-stream").ConfigureAwait(false);
+    }
+
+    private DatabaseDocument StatusOf(ClusterDatabase database)
+    {
+        var writer = database.Writer is { IsEnding: false } open ? open : null;
+        var head = database.Head;
+        var holder = resp.Topology.Current.Find(head.Holder);
+        return new(
+            database.Name, database.Shard, writer is null ? "replica" : "writer", writer?.Path, writer?.Lease, holder?.Name, holder?.Http,
+            head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
+            database.Id, database.ReplicaToken);
+    }
+
+    private bool IsShown(ClusterDatabase database) =>
+        Caller.Of(context) is var caller && (caller.Has(Right.View) || caller.Has(Right.ReadDatabase, database.Name));
+
+    private async Task<ClusterDatabase> FindAsync(bool confirm) => await databases.FindAsync(_name, confirm, _timeout).ConfigureAwait(false)
+        ?? throw new BadHttpRequestException(ClusterDatabases.Missing(_name), Status404NotFound);
+
+    private Task<bool[]> TellOthersAsync() => Task.WhenAll(
+        resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).Select(node => CatalogWatch.TellAsync(peers, node, _name)));
+
+    private PageLog Log() => PageLogName.IsValid(_name)
+        ? DatabaseContext.LogOf(resp.Backend!.Router, _name)
+        : throw new BadHttpRequestException($"expected a database name of {PageLogName.Rule}");
+
+    private int Level() => Number("level") is < PageLogHead.LevelCount and var level
+        ? (int)level
+        : throw new BadHttpRequestException("level: expected 0 to 9");
+
+    private long Number(string name, string? text = null) => HttpExchange.TryNumber(text ?? context.RouteValue(name), out long value)
+        ? value
+        : throw new BadHttpRequestException($"{name}: expected a decimal number");
+
+    private Task FailAsync(int status, string error) => ReplyAsync(new ApiError(error), status);
+
+    private Task ReplyAsync(object document, int status = Status200OK) =>
+        context.ReplyAsync(status, ApiJson.Indented(document) + "\n", HttpExchange.JsonType);
+}

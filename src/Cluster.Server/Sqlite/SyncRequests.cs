@@ -1,0 +1,50 @@
+namespace Cluster.Server.Sqlite;
+
+/// <summary>
+/// Applications that wait for an acknowledgement. A request is answered only by a sync that began after it.
+/// Any thread may request; one thread serves.
+/// </summary>
+internal sealed class SyncRequests
+{
+    private readonly object _gate = new();
+    private readonly List<TaskCompletionSource<long?>> _taken = [];
+    private TaskCompletionSource<long?>? _next;
+    private bool _isClosed;
+
+    public bool HasTaken => _taken.Count > 0;
+
+    /// <summary>The position that covers the caller's transactions; null if the lease ends first.</summary>
+    public Task<long?> RequestAsync()
+    {
+        lock (_gate)
+        {
+            if (_isClosed) return Task.FromResult<long?>(null);
+            Monitor.Pulse(_gate);
+            return (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <summary>Waits for a request or the timeout. The sync that follows covers all requests so far.</summary>
+    public void Take(TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            if (_next is null) Monitor.Wait(_gate, timeout);
+            if (_next is not null) _taken.Add(_next);
+            _next = null;
+        }
+    }
+
+    public void Answer(long? position)
+    {
+        foreach (var request in _taken) request.SetResult(position);
+        _taken.Clear();
+    }
+
+    public void Close()
+    {
+        lock (_gate) _isClosed = true;
+        Take(TimeSpan.Zero);
+        Answer(null);
+    }
+}

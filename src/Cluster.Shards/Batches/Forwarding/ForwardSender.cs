@@ -1,0 +1,425 @@
+using Cluster.Shards.Host.Status;
+
+namespace Cluster.Shards.Batches.Forwarding;
+
+/// <summary>
+/// Forwards one shard's batches from this node to the leader, in order and without loss or duplication. Times are monotonic µs.
+/// A queued batch waits to be sent. If an earlier attempt may be in the log, the leader looks for it first (R11).
+/// A batch in flight was sent in the current stream and has no reply yet.
+/// A batch in doubt has no stamp and was sent in an earlier stream. It may have been appended, so it is never sent again.
+/// Invariants:
+/// F1 Batches are sent in the order of submission. When a stream ends, those that may be repeated are queued again in order.
+/// F2 A stream is bound to one leader in one term.
+/// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome. The timeout starts again
+/// while the batch waits in a link that has not broken under it, or the leader reports progress. A lost reply is older than any batch that
+/// the leader names.
+/// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
+/// long replies, because the session table does not keep them.
+/// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
+/// Nothing is durable. A crash of this node closes its clients' connections.
+/// </summary>
+internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
+{
+    /// <summary>How long a former leader may still reply before its batches are abandoned.</summary>
+    private const long DoubtGraceMicros = 500_000;
+
+    /// <summary>The interval at which replicas are asked for the leader, in turn.</summary>
+    private const long ProbeMicros = 100_000;
+
+    /// <summary>After this long without a new request, the leader is asked whether it has received everything.</summary>
+    private const long CheckMicros = 200_000;
+
+    /// <summary>F5: after a burst of rejected streams, one begins per interval.</summary>
+    private const long RestartMicros = 200_000, RestartBurst = 32;
+
+    private readonly RingDeque<CommandBatch> _queued = new();
+    private readonly RingDeque<InFlight> _inFlight = new();
+    private readonly ForwardDoubts _doubts = new(shard);
+    private readonly long _timeoutMicros = (long)settings.WriteTimeout.TotalMicroseconds;
+
+    /// <summary>Each stream has its own, so that requests to an unreachable leader hold up none to the next.</summary>
+    private ForwardBacklog _backlog = new(settings, time);
+
+    private Guid[] _replicas = [];
+    private int _nextProbe;
+    private long _probeAt;
+    private long _checkAt;
+    private long _sentThrough;
+    private long _stream = firstStream;
+    private long _nextNumber = 1;
+
+    // F5: the earliest start of the current stream, and whether the stream waits for it.
+    private long _restartAt = long.MinValue;
+    private bool _isPaced;
+
+    // The presumed leader and its term. It is not usable if it is unknown or has rejected a stream in that term.
+    private Guid _leader;
+
+    /// <summary>An unreachable node. It is unlikely to reply.</summary>
+    private Guid _broken;
+
+    private long _term;
+    private bool _usable;
+
+    /// <summary>The last term that is known to have had a leader. Later ones may exist only in this node's memory.</summary>
+    private long _ledTerm;
+
+    private bool _selfLeads;
+
+    /// <summary>F4: the leader that the batches in flight were sent to. The target may be the next one already.</summary>
+    private Drain? _drain;
+
+    private readonly record struct Drain(Guid Leader, long Term, long EndsAt);
+
+    private readonly record struct InFlight(CommandBatch Batch, long Number);
+
+    public int QueuedCount => _queued.Count;
+
+    public int UnansweredCount => _inFlight.Count + _doubts.Count;
+
+    /// <summary>F4: new batches have to queue, also if this node leads.</summary>
+    public bool IsDraining => _drain is not null;
+
+    public bool CanTakeQueued => _queued.Count > 0 && !IsDraining;
+
+    /// <summary>The presumed leader of <see cref="Term"/>, or null if none is known that accepts commands.</summary>
+    public Guid? Leader => _selfLeads ? self : _usable ? _leader : null;
+
+    public long Term => _term;
+
+    private long StreamTerm => _drain?.Term ?? _term;
+
+    /// <summary>The nodes to ask while no leader is known.</summary>
+    public void SetReplicas(Guid[] replicas) => _replicas = replicas;
+
+    public void Enqueue(CommandBatch batch)
+    {
+        _queued.PushBack(batch);
+        Pump();
+    }
+
+    /// <summary>Puts a batch back that this node took under a leadership that is over.</summary>
+    public void EnqueueFirst(CommandBatch batch) => _queued.PushFront(batch);
+
+    /// <summary>Takes the oldest batch that was not sent, for this node's own evaluation once it leads.</summary>
+    public bool TryTakeQueued(out CommandBatch batch)
+    {
+        batch = null!;
+        if (!CanTakeQueued) return false;
+        batch = _queued.PopFront();
+        return true;
+    }
+
+    /// <summary>Completes the queued tries that their clients no longer wait for, unless they may have been appended.</summary>
+    public void RejectWithdrawn()
+    {
+        for (int left = _queued.Count; left > 0; left--)
+        {
+            var batch = _queued.PopFront();
+            bool isTry = batch.Owner is BlockedCall;
+            if (isTry && (batch[0].Flags & CommandFlags.Withdrawn) != 0 && !batch.MayBeAppended) batch.Reject(ShardErrors.Withdrawn);
+            else _queued.PushBack(batch);
+        }
+    }
+
+    /// <summary>Outdated information is ignored.</summary>
+    public void LeaderIs(Guid leader, long term, long now)
+    {
+        if (term < _term || leader == self || (term == _term && leader == _leader && _usable)) return;
+        if (IsDraining) LimitDrain(now);
+        else EndStream();
+        _doubts.GiveUpOlderTerms(term, now + DoubtGrace);
+        _doubts.Tick(now, _timeoutMicros);
+        _leader = leader;
+        _term = _ledTerm = term;
+        _usable = true;
+        (_restartAt, _isPaced) = (long.MinValue, false);
+        Pump();
+    }
+
+    /// <summary>No leader is known. Batches in doubt stay in doubt.</summary>
+    public void NoLeader(long term)
+    {
+        if (!IsDraining) EndStream();
+        _term = Math.Max(_term, term);
+        _usable = false;
+    }
+
+    /// <summary>The replica is closed. If it had not saved its term, the leader of an earlier one may go on for ever.</summary>
+    public void ForgetElections() => _term = _ledTerm;
+
+    /// <summary>This node leads; its actor takes what is queued.</summary>
+    public void SelfLeads(long term, long now)
+    {
+        (_selfLeads, _ledTerm) = (true, Math.Max(_ledTerm, term));
+        NoLeader(term);
+        LimitDrain(now);
+        _doubts.GiveUpOlderTerms(term, now + DoubtGrace);
+        _doubts.Tick(now, _timeoutMicros);
+    }
+
+    /// <summary>Until this call, replies that name another leader are ignored: queued batches would overtake those taken here.</summary>
+    public void SelfStepsDown() => _selfLeads = false;
+
+    /// <summary>The leader of that term is transferring its leadership. The election may be seen before that leader's notice.</summary>
+    public void TransferBegan(long term)
+    {
+        if (term == _term && !IsDraining && _inFlight.Count > 0) BeginDrain();
+    }
+
+    public void Receive(Guid from, ForwardReply reply, long now)
+    {
+        if (reply.Outcome == ForwardOutcome.Pending)
+        {
+            if (reply.Stream == _stream) RestartTimeouts(reply.Number, now);
+            return;
+        }
+
+        if (reply.Outcome == ForwardOutcome.Answered)
+        {
+            Answered(reply);
+        }
+        else if (reply.Stream != _stream || from != (_drain?.Leader ?? _leader))
+        {
+            if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving) _doubts.Refuse(reply.Stream, reply.Number);
+        }
+        else
+        {
+            Returned(from, reply, now);
+        }
+
+        bool news = reply.Term > _term || (reply.Term == _term && !_usable && (reply.Leader != _leader || reply.Leader == from));
+        if (reply.Leader != Guid.Empty && reply.Outcome != ForwardOutcome.Moving && news && !_selfLeads)
+            LeaderIs(reply.Leader, reply.Term, now);
+        Pump();
+    }
+
+    /// <summary>The node is unreachable. Once another node leads, no reply from it is awaited.</summary>
+    public void LinkBroken(Guid peer)
+    {
+        _broken = peer;
+        if (peer != _drain?.Leader) return;
+        EndStream();
+        Pump();
+    }
+
+    private long DoubtGrace => _leader == _broken ? 0 : DoubtGraceMicros;
+
+    /// <summary>Requests and replies may have been lost with the link. Unanswered batches are sent again in a new stream.</summary>
+    public void LinkRestored(Guid peer)
+    {
+        if (_broken == peer) _broken = Guid.Empty;
+        if (peer != (_drain?.Leader ?? _leader) || _inFlight.Count == 0) return;
+        for (int i = 0; i < _inFlight.Count; i++) _inFlight[i].Batch.Progress.HasLostLink = true;
+        EndStream();
+        Pump();
+    }
+
+    /// <summary>Completes what has waited too long and asks for the leader.</summary>
+    public void Tick(long now)
+    {
+        while (_queued.Count > 0 && Expired(_queued[0], now))
+        {
+            var batch = _queued.PopFront();
+            batch.Reject(_usable ? ShardErrors.NotAccepted : ShardErrors.NoLeader);
+        }
+
+        if (_inFlight.Count > 0 && _leader != _broken && now - _inFlight[0].Batch.Progress.SubmittedAt >= _timeoutMicros / 4)
+            RestartTimeouts(_backlog.RequestsLeft + 1, now, isInLink: true);
+        while (_inFlight.Count > 0 && Expired(_inFlight[0].Batch, now)) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
+        if (now >= _drain?.EndsAt) EndStream();
+        if (now >= _restartAt) _isPaced = false;
+        _doubts.Tick(now, _timeoutMicros);
+        Pump();
+        if (_usable && !IsDraining && _inFlight.Count > 0) Check(now);
+        else if (!_usable && !_selfLeads && _queued.Count + _inFlight.Count > 0 && now >= _probeAt) Probe(now);
+    }
+
+    /// <summary>The actor stops: everything is completed with what is known.</summary>
+    public void CompleteAll()
+    {
+        while (_queued.Count > 0)
+        {
+            var batch = _queued.PopFront();
+            batch.RejectAsStopped();
+        }
+
+        while (_inFlight.Count > 0) ForwardDoubts.GiveUp(_inFlight.PopFront().Batch, shard, StreamTerm);
+        _doubts.GiveUpAll();
+    }
+
+    private void RestartTimeouts(long firstNumber, long now, bool isInLink = false)
+    {
+        for (int i = _inFlight.Count - 1; i >= 0 && _inFlight[i].Number >= firstNumber; i--)
+            if (!isInLink || !_inFlight[i].Batch.Progress.HasLostLink) _inFlight[i].Batch.Progress.SubmittedAt = now;
+    }
+
+    private void BeginDrain()
+    {
+        _drain = new Drain(_leader, _term, long.MaxValue);
+        // Only that leader can report that the transfer failed.
+        _usable = false;
+    }
+
+    /// <summary>A new leader is ready for the queued batches. The old one replies soon or never.</summary>
+    private void LimitDrain(long now)
+    {
+        if (_drain is { } drain) _drain = drain with { EndsAt = Math.Min(drain.EndsAt, now + DoubtGraceMicros) };
+    }
+
+    private void Pump()
+    {
+        if (IsDraining && _inFlight.Count == 0) EndStream();
+        while (_usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
+        {
+            var batch = _queued.PopFront();
+            if (batch.FollowsDeferred)
+            {
+                batch.DeferFrom(0);
+                batch.Complete();
+                continue;
+            }
+
+            int bytes = batch.ArgumentsAt?.Contains(_leader) == true ? 0 : batch.ArgumentBytes;
+            if (!_backlog.TryEnter(batch, bytes))
+            {
+                _queued.PushFront(batch);
+                return;
+            }
+
+            long number = _nextNumber++;
+            _inFlight.PushBack(new InFlight(batch, number));
+            batch.NoteDispatch();
+            batch.Trace?.Enter(WriteTrace.Forward, self);
+            batch.Retain();
+            bool isAhead = batch.ArgumentsAt?.Remove(_leader) == true;
+            peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, isAhead) { Charge = (_backlog, bytes) });
+        }
+    }
+
+    private void Probe(long now)
+    {
+        _probeAt = now + ProbeMicros;
+        // Within a term only that node's own word makes it usable again, and the list may be older than its replica.
+        if (_leader != Guid.Empty && !_replicas.Contains(_leader)) SendProbe(_leader);
+        for (int i = 0; i < _replicas.Length; i++)
+        {
+            var node = _replicas[_nextProbe++ % _replicas.Length];
+            if (node == self) continue;
+            SendProbe(node);
+            return;
+        }
+    }
+
+    private void SendProbe(Guid node) => peers.Send(node, shard, new ForwardRequest(stream: 0, number: 0, term: 0, CommandBatch.Rent()));
+
+    private void Check(long now)
+    {
+        if (_sentThrough != _nextNumber)
+        {
+            _sentThrough = _nextNumber;
+            _checkAt = now + CheckMicros;
+        }
+        else if (now >= _checkAt)
+        {
+            _checkAt = now + CheckMicros;
+            SendCheck();
+        }
+    }
+
+    private void SendCheck() => peers.Send(_leader, shard, new ForwardRequest(_stream, _nextNumber, _term, CommandBatch.Rent()));
+
+    private void Answered(ForwardReply reply)
+    {
+        var batch = reply.Stream == _stream ? TakeInFlight(reply.Number) : _doubts.Take(reply.Stream, reply.Number);
+        if (batch is null) return;
+        try
+        {
+            batch.TakeReplies(reply.Replies);
+        }
+        catch (CommandFormatException)
+        {
+            ForwardDoubts.GiveUp(batch, shard, reply.Term);
+            return;
+        }
+
+        batch.Complete();
+    }
+
+    /// <summary>The current stream was rejected from some number on, or is stale.</summary>
+    private void Returned(Guid from, ForwardReply reply, long now)
+    {
+        if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving)
+            while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1].Number >= reply.Number)
+                _queued.PushFront(_inFlight.PopBack().Batch);
+        if (reply.Outcome == ForwardOutcome.Moving && !IsDraining) BeginDrain();
+        if (IsDraining)
+        {
+            if (reply.Outcome == ForwardOutcome.Stale) EndStream();
+            return;
+        }
+
+        EndStream();
+        if (reply.Term == _term && reply.Leader == from)
+        {
+            // It still leads. If it remembers a later stream of this node, the clock that numbered the streams went back.
+            if (reply.Outcome == ForwardOutcome.Stale) _stream += 1L << 40;
+            _restartAt = Math.Max(_restartAt, now - RestartBurst * RestartMicros) + RestartMicros;
+            _isPaced = now < _restartAt;
+            return;
+        }
+
+        _usable = false;
+    }
+
+    /// <summary>
+    /// Queues the batches in flight again, except writes without a stamp and reads that would see a later write of their connection.
+    /// </summary>
+    private void EndStream()
+    {
+        int older = _doubts.Count;
+        HashSet<object>? wrote = null;
+        while (_inFlight.Count > 0)
+        {
+            var last = _inFlight.PopBack();
+            if (last.Batch.HasStamp)
+            {
+                last.Batch.MayBeAppended = true;
+                if (last.Batch.EarlierTerm == 0) last.Batch.EarlierTerm = StreamTerm;
+                _queued.PushFront(last.Batch);
+                if (last.Batch.Owner is { } owner) (wrote ??= []).Add(owner.Lane);
+            }
+            else if (last.Batch.HasWrite || last.Batch.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane)
+                || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
+            {
+                _doubts.Add(last.Batch, _stream, last.Number, StreamTerm);
+            }
+            else _queued.PushFront(last.Batch);
+        }
+
+        // It has had its time to answer.
+        if (_drain is { } drain) _doubts.GiveUpOlderTerms(_term, drain.EndsAt);
+        _drain = null;
+        _stream++;
+        _backlog = new ForwardBacklog(settings, time);
+        _nextNumber = 1;
+        _sentThrough = 0;
+    }
+
+    private CommandBatch? TakeInFlight(long number)
+    {
+        // Answers come nearly in order; a batch that waits for a commit lets others pass.
+        for (int i = 0; i < _inFlight.Count; i++)
+        {
+            if (_inFlight[i].Number != number) continue;
+            var batch = _inFlight[i].Batch;
+            for (int j = i; j > 0; j--) _inFlight[j] = _inFlight[j - 1];
+            _inFlight.PopFront();
+            return batch;
+        }
+
+        return null;
+    }
+
+    private bool Expired(CommandBatch batch, long now) => now - batch.Progress.SubmittedAt >= _timeoutMicros;
+}

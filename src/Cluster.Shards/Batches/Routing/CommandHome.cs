@@ -1,0 +1,124 @@
+using Cluster.Shards.Resharding;
+
+namespace Cluster.Shards.Batches.Routing;
+
+/// <summary>Finds the shard of a command that is already in a batch, under another map than the one that it was routed by.</summary>
+internal static class CommandHome
+{
+    public const int Several = -2;
+
+    private const int None = -3;
+
+    [ThreadStatic]
+    private static List<int>? t_keys;
+
+    /// <summary>A command without keys goes where the first keys of its old shard have gone.</summary>
+    public static int Of(CommandBatch batch, int index, ShardMap map, int from)
+    {
+        int databases = 0, home = OfKeys(batch, index, map, ref databases);
+        if (home != None) return home;
+        var (database, keys) = (DatabaseOf(batch, index), map[from].Keys);
+        if (!keys.Has(database)) database = int.TrailingZeroCount(keys.Whole | keys.Spread);
+        return map.ShardOf(database, keys.SlotsOf(database).First);
+    }
+
+    /// <summary>The hash slot of the command's keys, or <see cref="Several"/>. Negative also if it has none.</summary>
+    /// <param name="databases">A bit for each database of those keys.</param>
+    public static int SlotOf(CommandBatch batch, int index, out int databases)
+    {
+        databases = 0;
+        return OfKeys(batch, index, map: null, ref databases);
+    }
+
+    /// <summary>Some of the keys that it declares.</summary>
+    public static SampleKey[] SampleOf(CommandBatch batch, int index, ShardMap map)
+    {
+        var (databases, keys) = (0, new List<SampleKey>());
+        OfKeys(batch, index, map, ref databases, keys);
+        return SampleKey.Choose(keys, map);
+    }
+
+    /// <summary>For a transaction, that of its first command.</summary>
+    public static int DatabaseOf(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind != CommandKind.Transaction) return batch[index].Database;
+        var commands = CommandsOf(batch, index);
+        int database = commands.Count > 0 ? commands[0].Database : batch[index].Database;
+        commands.Release();
+        return database;
+    }
+
+    /// <summary>The name of a command that fails if its keys are in several shards. Null if its sender copes with that.</summary>
+    public static string? NameOf(CommandBatch batch, int index) => batch[index].Kind switch
+    {
+        CommandKind.SetMany => "MSET",
+        CommandKind.Transaction => IsCount(batch, index) ? null : "MULTI",
+        _ => DataCommands.Find(batch.CallArguments(index)[0]) is { Group: not (CommandGroup.Journal or CommandGroup.Import) } command
+            ? command.Name.ToUpperInvariant()
+            : null,
+    };
+
+    /// <summary>Whether it is the transaction that keeps the keys of one DEL or EXISTS together (C2).</summary>
+    public static bool IsCount(CommandBatch batch, int index)
+    {
+        if (batch[index].Kind != CommandKind.Transaction || new TransactionReader(batch.Value(index)).NextWatch()) return false;
+        var commands = CommandsOf(batch, index);
+        bool isCount = commands.Count > 2 && IsOpening(commands);
+        for (int i = 1; i < commands.Count; i++) isCount &= commands[i].Kind is CommandKind.Delete or CommandKind.Exists;
+        commands.Release();
+        return isCount;
+    }
+
+    /// <summary>The caller releases it.</summary>
+    public static CommandBatch CommandsOf(CommandBatch batch, int index)
+    {
+        var commands = CommandBatch.Rent();
+        batch.ReadTransaction(index, commands);
+        return commands;
+    }
+
+    private static bool IsOpening(CommandBatch commands) =>
+        commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
+
+    /// <summary>Without a map, each hash slot is a home of its own.</summary>
+    private static int OfKeys(CommandBatch batch, int index, ShardMap? map, ref int databases, List<SampleKey>? found = null)
+    {
+        int home = None, database = batch[index].Database;
+        switch (batch[index].Kind)
+        {
+            case CommandKind.SetMany:
+                for (var pairs = batch.Pairs(index); pairs.Next();)
+                    home = Join(home, OfKey(map, database, pairs.Key, ref databases, found));
+                return home;
+            case CommandKind.Call:
+                var arguments = batch.CallArguments(index);
+                if (DataCommands.Find(arguments[0]) is not { } command) return None;
+                foreach (int key in command.Keys.Find(arguments, t_keys ??= []))
+                    home = Join(home, OfKey(map, database, arguments[key], ref databases, found));
+                return home;
+            case CommandKind.Transaction:
+                for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
+                    home = Join(home, OfKey(map, reader.Database, reader.Key, ref databases, found));
+                var commands = CommandsOf(batch, index);
+                for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++)
+                    home = Join(home, OfKeys(commands, i, map, ref databases, found));
+                commands.Release();
+                return home;
+            default:
+                return batch[index].Kind is CommandKind.Count or CommandKind.FlushAll or CommandKind.Scan
+                    ? None
+                    : OfKey(map, database, batch.Key(index), ref databases, found);
+        }
+    }
+
+    private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key, ref int databases, List<SampleKey>? found)
+    {
+        if (SpaceKeys.IsHidden(key))
+            return SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
+        databases |= 1 << database;
+        found?.Add(new SampleKey(database, key.ToArray()));
+        return map?.ShardOf(database, key) ?? HashSlot.Of(key);
+    }
+
+    private static int Join(int home, int other) => home == None || home == other ? other : other == None ? home : Several;
+}

@@ -1,0 +1,386 @@
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Host.Leading;
+using Cluster.Shards.Host.Status;
+using Cluster.Shards.Resharding;
+using Cluster.Storage.Integrity;
+using Cluster.Storage.Memory;
+
+namespace Cluster.Shards.Execution;
+
+/// <summary>
+/// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or another turn, or while writes are
+/// throttled. Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19),
+/// or while a move pauses the shard.
+/// </summary>
+internal sealed class BatchScheduler(
+    ReplicaContext context, BatchAppender appender, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
+    PolicyCheck policies, LargeRecords largeRecords, MoveGate move)
+{
+    /// <summary>A command is rejected after this many fetches: its key keeps being written, or its value keeps moving.</summary>
+    private const int FetchAttemptsMax = 32;
+
+    /// <summary>A data command runs on a worker after this many fetches. That is more than one path through a collection needs.</summary>
+    private const int DataFetchesMax = 12;
+
+    /// <summary>Above this size of fetched values, nothing is prefetched.</summary>
+    private static long PrefetchBytesMax => MemoryBudget.Scale(64L << 20);
+
+    /// <summary>Above this size of fetched values, commands that need more are rejected.</summary>
+    private static long FetchBytesMax => MemoryBudget.Scale(512L << 20);
+
+    private readonly Leadership _leadership = context.Leadership;
+    private readonly HeldBatches _held = new();
+    private readonly List<HeldBatch> _awaitingCode = [];
+
+    /// <summary>Stays set if the evaluation throws.</summary>
+    private CommandBatch? _evaluating;
+
+    /// <summary>The batch whose next command runs alone, or waits for the commit of all earlier writes in order to.</summary>
+    private HeldBatch? _alone;
+
+    private LongCommand? _long;
+
+    /// <summary>No key may be changed.</summary>
+    public bool RunsAlone => _alone is not null;
+
+    /// <summary>Commands evaluated since the replica started.</summary>
+    public long Commands { get; private set; }
+
+    public bool HasHeld => _held.Count > 0;
+
+    public bool HasUnanswered => waiting.Count + _held.Count > 0 || coldReads.HasLeaderReads;
+
+    /// <summary>Data commands wait for <see cref="BeginTurn"/>, so that the actor gets to its other messages.</summary>
+    public bool IsTurnSpent => appender.IsTurnSpent;
+
+    /// <inheritdoc cref="StagedKeys.TurnSteps"/>
+    public long TurnSteps => appender.TurnSteps;
+
+    public void BeginTurn() => appender.TurnSteps = 0;
+
+    public void Execute(CommandBatch batch)
+    {
+        _long?.KillIfAsked(batch);
+        move.Review(batch);
+        if (_held.Count > 0 && _held.IsHeld(batch.Owner!.Lane))
+        {
+            if (TryHold(batch) is { } behind) Prefetch(behind);
+            return;
+        }
+
+        if (RunsAlone || move.Holds(batch) || (batch.HasWrite && !throttle.MayWrite()))
+        {
+            TryHold(batch);
+            return;
+        }
+
+        var evaluation = Evaluate(batch);
+        if (evaluation.Need == Need.Nothing)
+        {
+            Finish(batch, evaluation.Cold, evaluation.Dependency);
+            return;
+        }
+
+        var held = new HeldBatch(batch);
+        held.Advance(evaluation);
+        _held.Add(held);
+        Fetch(held, evaluation.Need, evaluation.Wanted);
+    }
+
+    /// <summary>For a batch that a <see cref="DirectReader"/> has evaluated.</summary>
+    public void Confirm(CommandBatch batch)
+    {
+        batch.NoteDispatch();
+        appender.Limiter.End(batch);
+        waiting.Add(batch, ReplyDependency.Look(Lsn.None));
+    }
+
+    public void ValuesFetched(ValueFetch fetch)
+    {
+        fetch.IsDone = true;
+        var held = fetch.For!;
+        if (held.Fetch != fetch) fetch.Release();
+        else if (fetch.Damage is { } damage) AwaitRepair(held, damage);
+        else if (fetch.Failure is { } failure)
+        {
+            context.Logger.Error(failure, "reading values from disk has failed");
+            // Only the first batch of a lane may leave. Any other fetches again when its turn comes.
+            if (_held.FirstReady(held.Lane) == held) RejectRest(held, ShardErrors.Failed);
+            else _held.SetFetch(held, null);
+        }
+
+        if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
+    }
+
+    /// <summary>Starts the command that waits to run alone, once no write is pending.</summary>
+    public void CommitAdvanced()
+    {
+        if (_alone is not { } held || _long is not null || !context.Store.LastPendingLsn.IsNone) return;
+        var command = appender.BeginLong(held.Batch, held.Next, context.Mailbox);
+        command.Scripts = context.Scripts;
+        if (context.Workers.TryRunLong(command)) _long = command;
+        else command.Release();
+    }
+
+    public void LongCommandDone(LongCommand command)
+    {
+        if (command != _long) return; // It was abandoned.
+        var damage = RepairWaits.DamageOf(command.Failure);
+        if (damage is null && command.Failure is { } failure)
+            context.Logger.Error(failure, "a long command has failed and changed nothing");
+        if (command.Killed != default) appender.Keyspace.Scripts.Killed = command.Killed;
+        var held = _alone!;
+        (_alone, _long) = (null, null);
+        if (damage is not null) AwaitRepair(held, damage);
+        else if (_leadership.CanFinishAccepted) Resume(held, command);
+        command.Release();
+        if (_leadership.CanFinishAccepted) ResumeLanes();
+    }
+
+    /// <summary>Ends the long command with that error and without effects. Returns false if none runs.</summary>
+    public bool StopLongCommand(string error)
+    {
+        _long?.Stop(error);
+        return _long is not null;
+    }
+
+    /// <summary>Its batch stays held.</summary>
+    public void AbandonLongCommand()
+    {
+        _long?.Abandon();
+        (_alone, _long) = (null, null);
+    }
+
+    public void ResumeHeld()
+    {
+        if (HasHeld && _leadership.CanAppend) ResumeLanes();
+    }
+
+    public void Tick(long now)
+    {
+        waiting.Expire(context.Core, now, _leadership.Term);
+        if (HasHeld)
+        {
+            // The rest of the timeout is for its reply, and for the commands that have waited behind it.
+            if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
+                StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
+            while (!RunsAlone && _held.FirstOlderThan(now - context.WriteTimeoutMicros / 2, toDefer: true) is { } slow) DeferRest(slow);
+            long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
+            while (_held.FirstOlderThan(now - heldMax) is { } held) RejectRest(held, HoldReason);
+            CommitAdvanced();
+            if (_leadership.CanFinishAccepted) ResumeLanes();
+        }
+
+        appender.Watched.Tick(now);
+    }
+
+    /// <summary>Removes all accepted batches that have no reply yet, in no particular order.</summary>
+    public List<CommandBatch> TakeUnanswered()
+    {
+        var batches = new List<CommandBatch>();
+        waiting.TakeAll(batches);
+        AbandonLongCommand();
+        _held.TakeAll(batches);
+        coldReads.TakeLeaderReads(batches);
+        return batches;
+    }
+
+    /// <summary>The batch whose evaluation threw, and which may have appended. Null if it is held: it then leaves with its lane.</summary>
+    public CommandBatch? TakeInterrupted()
+    {
+        if (_evaluating is not { } batch) return null;
+        _evaluating = null;
+        if (batch.HasStamp) batch.MayBeAppended = true;
+        return _held.IsFirst(batch) ? null : batch;
+    }
+
+    private ReadOnlySpan<byte> HoldReason =>
+        !move.Serves || move.HoldsWrites ? ShardErrors.BeingMoved
+        : RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
+        : throttle.Reason is { IsEmpty: false } throttled ? throttled
+        : _held.FetchBytes > 0 ? ShardErrors.ReadersBusy
+        : ShardErrors.NotAccepted;
+
+    private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null, LongCommand? finished = null)
+    {
+        _evaluating = batch;
+        int from = held?.Next ?? 0;
+        var last = context.Store.LastLsn;
+        batch.Trace?.Enter(WriteTrace.Execute, context.Self);
+        byte[]? impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
+        var evaluation = appender.Evaluate(batch, _leadership.Term, held, finished, impossible);
+        Commands += evaluation.Next - from;
+        context.Cell.Counters.Evaluated(batch, from, evaluation.Next);
+        if (batch.Trace is { } trace)
+        {
+            trace.Enter(evaluation.Need == Need.Nothing ? WriteTrace.Quorum : WriteTrace.Held, context.Self);
+            if (context.Store.LastLsn > last) waiting.TraceSync(context.Store.LastLsn, trace);
+        }
+
+        _evaluating = null;
+        LogScriptLines();
+        if (batch.ArgumentsAt is not null && largeRecords.Note(batch, from, evaluation.Next))
+            throttle.Credit.SentAhead(context.Store.Log.AppendedBytes);
+        return evaluation;
+    }
+
+    private void LogScriptLines()
+    {
+        while (appender.Keyspace.Scripts.TryTakeLogLine(out var line))
+        {
+            if (line.IsWarning) context.Logger.Warning("script: {Text}", line.Text);
+            else context.Logger.Info("script: {Text}", line.Text);
+        }
+    }
+
+    /// <summary>Every command has its reply, or a value on disk that is its reply.</summary>
+    private void Finish(CommandBatch batch, List<ColdValue>? cold, in ReplyDependency dependency)
+    {
+        if (cold is not null) coldReads.Start(batch, cold, dependency, _leadership.Term);
+        else if (dependency.IsNone) batch.Complete();
+        else waiting.Add(batch, dependency);
+    }
+
+    /// <summary>Rejects the batch and returns null if too many are held already.</summary>
+    private HeldBatch? TryHold(CommandBatch batch)
+    {
+        if (_held.Count >= context.Settings.QueueBatchesMax)
+        {
+            batch.Reject(HoldReason);
+            return null;
+        }
+
+        var held = new HeldBatch(batch);
+        _held.Add(held);
+        return held;
+    }
+
+    /// <summary>Lets the disk reads of one lane overlap.</summary>
+    private void Prefetch(HeldBatch held)
+    {
+        if (_held.FetchBytes > PrefetchBytesMax) return;
+        if (appender.LookAhead(held.Batch, 0) is not { } wanted) return;
+        if (wanted.TryStart(held, context.Workers, context.Mailbox)) _held.SetFetch(held, wanted);
+        else wanted.Release();
+    }
+
+    private void Fetch(HeldBatch held, Need need, ValueFetch? wanted)
+    {
+        if (need == Need.Code)
+        {
+            held.IsSuspended = true;
+            _awaitingCode.Add(held);
+        }
+
+        if (need is Need.Turn or Need.Log or Need.Code) return;
+        _held.SetFetch(held, null);
+        if (held.Batch is { Owner: CombinedBatch, MayBeAppended: false })
+        {
+            // C29: its other clients must not wait for this command, or fail with it.
+            wanted?.Release();
+            held.Batch.DeferFrom(held.Next);
+            FinishHeld(held);
+            return;
+        }
+
+        if (wanted is null || (need == Need.ValuesOrWorker && held.Attempts >= DataFetchesMax))
+        {
+            wanted?.Release();
+            _alone = held;
+            CommitAdvanced();
+            return;
+        }
+
+        wanted.IsNeeded = true;
+        bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
+        if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
+        {
+            _held.SetFetch(held, wanted);
+            return;
+        }
+
+        wanted.Release();
+        RejectRest(held, ShardErrors.ReadersBusy);
+    }
+
+    /// <summary>The next command has met damage and changed nothing. It runs again after the repair, or it alone fails.</summary>
+    private void AwaitRepair(HeldBatch held, DamageNotice damage)
+    {
+        held.IsSuspended = context.RepairWaits.TryAdd(damage, () =>
+        {
+            held.IsSuspended = false;
+            if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
+        });
+        if (held.IsSuspended) return;
+        if (damage.Range is not null) RejectRest(held, ShardErrors.ReadersBusy);
+        else if (held.Batch.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
+        else held.Batch.SetError(held.Next, ShardErrors.Damaged);
+    }
+
+    private void ResumeLanes()
+    {
+        if (_awaitingCode.Count > 0 && appender.Code!.TakeArrival())
+        {
+            foreach (var held in _awaitingCode) held.IsSuspended = false;
+            _awaitingCode.Clear();
+        }
+
+        foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
+    }
+
+    private void ResumeLane(object lane)
+    {
+        while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch))
+        {
+            bool isThrottled = held.Batch.HasWrite && !throttle.MayWrite();
+            if (isThrottled && !held.IsRetryOfPipeline) return;
+
+            // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.
+            if (isThrottled) appender.Limiter.EndChain(held.Batch);
+            if (isThrottled && held.Next > 0) DeferRest(held);
+            else if (Resume(held, finished: null) == Need.Log) return;
+        }
+    }
+
+    /// <param name="finished">The result of its next command, if that has run on a worker.</param>
+    private Need Resume(HeldBatch held, LongCommand? finished)
+    {
+        var evaluation = Evaluate(held.Batch, held, finished);
+        held.Advance(evaluation);
+        if (evaluation.Need != Need.Nothing)
+        {
+            if (evaluation.Need == Need.Turn && !IsTurnSpent) _held.EndTurn(held);
+            Fetch(held, evaluation.Need, evaluation.Wanted);
+            return evaluation.Need;
+        }
+
+        _held.RemoveFirst(held);
+        Finish(held.Batch, held.Cold, held.Dependency);
+        return Need.Nothing;
+    }
+
+    /// <summary>For the first batch of a lane. Its evaluated commands keep their replies.</summary>
+    private void RejectRest(HeldBatch held, ReadOnlySpan<byte> error)
+    {
+        if (held == _alone) AbandonLongCommand();
+        held.Batch.RefuseUnanswered(held.Next, error);
+        FinishHeld(held);
+    }
+
+    /// <summary>Back-pressure for a pipeline that writes more than fits into one timeout. The rest comes again with a new one.</summary>
+    private void DeferRest(HeldBatch held)
+    {
+        appender.Limiter.Defer(held.Batch, held.Next);
+        FinishHeld(held);
+    }
+
+    private void FinishHeld(HeldBatch held)
+    {
+        _held.RemoveFirst(held, isServed: held.Batch.HasDeferred);
+        Finish(held.Batch, held.Cold, held.Dependency);
+    }
+}

@@ -1,0 +1,157 @@
+using System.Runtime.InteropServices;
+using Cluster.Shards.Batches.Forwarding;
+
+namespace Cluster.Shards.Execution;
+
+/// <summary>A batch that waits for a value from disk, or is queued behind one that does.</summary>
+internal sealed class HeldBatch(CommandBatch batch)
+{
+    public CommandBatch Batch => batch;
+
+    /// <summary>Cached, because the batch loses its owner on completion.</summary>
+    public object Lane { get; } = batch.Owner!.Lane;
+
+    /// <summary>The first command that is not evaluated yet.</summary>
+    public int Next { get; set; }
+
+    /// <summary>What the commands before it depend on.</summary>
+    public ReplyDependency Dependency { get; set; }
+
+    /// <summary>Cold values of the reads evaluated so far, or null. They are read after the whole batch is evaluated.</summary>
+    public List<ColdValue>? Cold { get; set; }
+
+    /// <summary>The values that it waits for, or has; null if none are missing.</summary>
+    public ValueFetch? Fetch { get; set; }
+
+    /// <summary>Fetches that it has waited for at the same command.</summary>
+    public int Attempts { get; set; }
+
+    /// <summary>Orders it among the first batches of all lanes, in µs. Time behind a batch of its own lane does not count.</summary>
+    public long WaitsSince { get; set; } = batch.Progress.SubmittedAt;
+
+    /// <summary>It waits for a repair, or for code from the first shard.</summary>
+    public bool IsSuspended { get; set; }
+
+    public bool IsReady => !IsSuspended && Fetch is null or { IsDone: true };
+
+    /// <summary>An earlier batch of its lane was served while it waited.</summary>
+    public bool FollowsProgress { get; set; }
+
+    /// <summary>Its pipeline advances, so it may go back to its connection instead of timing out.</summary>
+    public bool MayBeDeferred =>
+        batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.MayBeAppended));
+
+    /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
+    public bool IsRetryOfPipeline => batch is { MayBeAppended: true, IsExplicit: false, Allowance.IsPresent: true };
+
+    public void Advance(in Evaluation evaluation)
+    {
+        if (evaluation.Next > Next) Attempts = 0;
+        (Next, Dependency, Cold) = (evaluation.Next, evaluation.Dependency, evaluation.Cold);
+    }
+}
+
+/// <summary>
+/// A leader's partly evaluated batches, per lane in submission order. A waiting batch blocks its lane. Other lanes continue, because
+/// commands of different clients have no defined order. Owned by the shard's actor.
+/// </summary>
+internal sealed class HeldBatches
+{
+    private readonly Dictionary<object, RingDeque<HeldBatch>> _lanes = [];
+    private readonly List<object> _scratch = [];
+    private readonly List<long> _waitsSince = [];
+    private long _newestSubmittedAt;
+
+    /// <summary>Held batches of all lanes.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Bytes of the fetches that they wait for or have.</summary>
+    public long FetchBytes { get; private set; }
+
+    public bool IsHeld(object lane) => _lanes.ContainsKey(lane);
+
+    /// <summary>It is the first of its lane.</summary>
+    public bool IsFirst(CommandBatch batch) => _lanes.TryGetValue(batch.Owner!.Lane, out var line) && line[0].Batch == batch;
+
+    public void Add(HeldBatch held)
+    {
+        if (!_lanes.TryGetValue(held.Lane, out var line)) _lanes.Add(held.Lane, line = new RingDeque<HeldBatch>());
+        line.PushBack(held);
+        _newestSubmittedAt = Math.Max(_newestSubmittedAt, held.WaitsSince);
+        Count++;
+    }
+
+    /// <summary>The lane's first batch, if its values have arrived.</summary>
+    public HeldBatch? FirstReady(object lane) => _lanes.TryGetValue(lane, out var line) && line[0].IsReady ? line[0] : null;
+
+    public void SetFetch(HeldBatch held, ValueFetch? fetch)
+    {
+        if (held.Fetch is { } old)
+        {
+            FetchBytes -= old.Bytes;
+            if (old.IsDone) old.Release();
+        }
+
+        held.Fetch = fetch;
+        if (fetch is not null) FetchBytes += fetch.Bytes;
+    }
+
+    /// <summary>The other lanes go first.</summary>
+    public void EndTurn(HeldBatch held) => held.WaitsSince = ++_newestSubmittedAt;
+
+    public void RemoveFirst(HeldBatch held, bool isServed = true)
+    {
+        var line = _lanes[held.Lane];
+        Invariant.Check(line[0] == held, "held batches of a lane leave in order");
+        line.PopFront();
+        if (line.Count == 0) _lanes.Remove(held.Lane);
+        else (line[0].WaitsSince, line[0].FollowsProgress) = (_newestSubmittedAt + 1, isServed);
+        SetFetch(held, null);
+        Count--;
+    }
+
+    /// <summary>
+    /// The lanes whose first batch is ready, longest wait first. A lane that has finished a batch goes to the back, so that nobody waits
+    /// for the whole pipeline of another client. Valid until the next call.
+    /// </summary>
+    public List<object> ReadyLanes()
+    {
+        _scratch.Clear();
+        _waitsSince.Clear();
+        foreach (var (lane, line) in _lanes)
+        {
+            if (!line[0].IsReady) continue;
+            _scratch.Add(lane);
+            _waitsSince.Add(line[0].WaitsSince);
+        }
+
+        CollectionsMarshal.AsSpan(_waitsSince).Sort(CollectionsMarshal.AsSpan(_scratch));
+        return _scratch;
+    }
+
+    /// <summary>A lane's first batch that was submitted before that moment, or null.</summary>
+    public HeldBatch? FirstOlderThan(long submittedAt, bool toDefer = false)
+    {
+        foreach (var line in _lanes.Values)
+            if (line[0].Batch.Progress.SubmittedAt <= submittedAt && (!toDefer || line[0].MayBeDeferred)) return line[0];
+        return null;
+    }
+
+    /// <summary>Moves all batches to the list and releases their values.</summary>
+    public void TakeAll(List<CommandBatch> to)
+    {
+        foreach (var line in _lanes.Values)
+        {
+            while (line.Count > 0)
+            {
+                var held = line.PopFront();
+                SetFetch(held, null);
+                if (held.Cold is { } cold) ColdValue.Release(cold);
+                to.Add(held.Batch);
+            }
+        }
+
+        _lanes.Clear();
+        Count = 0;
+    }
+}

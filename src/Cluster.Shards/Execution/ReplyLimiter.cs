@@ -1,0 +1,119 @@
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Memory;
+
+namespace Cluster.Shards.Execution;
+
+/// <summary>
+/// Decides where a batch stops for the size of its replies (docs/design/commands.md#large-replies). Owned by the shard's actor.
+/// </summary>
+internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
+{
+    /// <summary>Up to this size the keys of one MGET in a batch are read in one turn. The rest are <see cref="ResumedReads"/>.</summary>
+    private const int JoinedBytesMax = KeyOperationFormat.ValueBytesMax;
+
+    /// <summary>The limit for a batch without an allowance. It fits in one peer message.</summary>
+    private const int BatchBytesMax = JoinedBytesMax + KeyOperationFormat.ValueBytesMax;
+
+    /// <summary>The assumed reply size of a scan, which is unknown until it runs.</summary>
+    private const int ScanBytes = 60 << 10;
+
+    /// <summary>An ended chain matters only while its batches are in flight.</summary>
+    private const int EndedMax = 512;
+
+    private readonly HashSet<Chain> _ended = [];
+    private readonly Queue<Chain> _endedInOrder = new();
+
+    private readonly record struct Chain(object? Lane, int Number, bool ReadOnly);
+
+    /// <summary>Before the first command of a batch.</summary>
+    public void Begin(CommandBatch batch)
+    {
+        if (batch.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch)))) batch.DeferFrom(0);
+    }
+
+    /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>
+    public bool Admits(CommandBatch batch, int index, ValueFetch? fetched = null)
+    {
+        ref readonly var command = ref batch[index];
+        if (!ReturnsBytes(command)) return true;
+        long expected = batch.ExpectedReplyBytes;
+        if (!batch.Allowance.IsPresent)
+        {
+            if (expected <= JoinedBytesMax || expected + SizeOf(batch, index, fetched) <= BatchBytesMax) return true;
+            batch.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
+            return false;
+        }
+
+        if (index == 0 && command.IsJoined && !ResumedReads.TryContinue(store, batch)) return false;
+        bool isJoined = index > 0 && command.IsJoined;
+        if (expected >= (isJoined ? StepBytesOf(batch) : batch.Allowance.Bytes))
+        {
+            Defer(batch, index);
+            if (isJoined) batch.ReplyAt(index).Integer = ResumedReads.Mark(store, batch, index);
+            return false;
+        }
+
+        if (command.Kind == CommandKind.Scan) batch.ColdBytes += ScanBytes;
+        if (isJoined || !memory.IsShort) return true;
+        long bytes = SizeOf(batch, index, fetched);
+        for (int i = index + 1; i < batch.Count && batch[i].IsJoined; i++) bytes += SizeOf(batch, i, fetched);
+        return HasRoom(batch, index, bytes);
+    }
+
+    /// <summary>False if the node holds too many replies of that size. The command is deferred then.</summary>
+    public bool HasRoom(CommandBatch batch, int index, long bytes)
+    {
+        if (!batch.Allowance.IsPresent || memory.AccountFor(batch.ExpectedReplyBytes + bytes) is not { IsFull: true }) return true;
+        Defer(batch, index);
+        return false;
+    }
+
+    /// <summary>After the last command of a batch.</summary>
+    public void End(CommandBatch batch)
+    {
+        long expected = batch.ExpectedReplyBytes;
+        if (memory.AccountFor(expected) is { } account) batch.ChargeTo(account);
+        if (batch.Allowance.IsPresent && expected >= batch.Allowance.Bytes) EndChain(batch);
+    }
+
+    /// <summary>The connection submits these commands again, and then the later batches of the chain.</summary>
+    public void Defer(CommandBatch batch, int from)
+    {
+        batch.DeferFrom(from);
+        EndChain(batch);
+    }
+
+    /// <summary>From now on, the batches of its chain are deferred instead of being begun.</summary>
+    public void EndChain(CommandBatch batch)
+    {
+        if (!_ended.Add(ChainOf(batch))) return;
+        _endedInOrder.Enqueue(ChainOf(batch));
+        if (_ended.Count > EndedMax) _ended.Remove(_endedInOrder.Dequeue());
+    }
+
+    /// <summary>A command that lacks the head of its string is interrupted, and asks again with it.</summary>
+    private int SizeOf(CommandBatch batch, int index, ValueFetch? fetched)
+    {
+        if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction or CommandKind.Call) return 0;
+        var key = batch.ReadOnly
+            ? store.Databases.CommittedKeyOf(batch[index].Database, batch.Key(index))
+            : store.Databases.KeyOf(batch[index].Database, batch.Key(index));
+        var lookup = batch.ReadOnly ? store.FindCommitted(key) : store.Find(key);
+        int length = lookup.Found ? Math.Max(0, lookup.ValueLength(key.Length)) : 0;
+        if (lookup.Tag == StringHead.Tag && new PagedStrings(store, !batch.ReadOnly, fetched).TryReadHead(key, lookup, out var head))
+            length = head.Length;
+        return batch.RequestAt(index).RangeIn(length).Length;
+    }
+
+    private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - CommandBatch.RepliesHeadBytes(batch.Count));
+
+    private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
+
+    private static bool ReturnsBytes(in Command command) => command.Kind switch
+    {
+        CommandKind.Get or CommandKind.GetRange or CommandKind.GetDelete or CommandKind.GetExpire => true,
+        CommandKind.Scan or CommandKind.Transaction or CommandKind.Call => true,
+        CommandKind.Set => (command.Flags & CommandFlags.ReturnOld) != 0,
+        _ => false,
+    };
+}

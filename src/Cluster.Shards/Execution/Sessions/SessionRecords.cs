@@ -1,0 +1,300 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text.Unicode;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Sessions;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Execution.Sessions;
+
+/// <summary>
+/// Session writes (R11). A stamped batch is one sequence of its session. Each of its records carries the replies of the writes so far, so
+/// a retry can see which commands were applied and how they were answered.
+/// A batch's records are logged in command order, so a new leader has a prefix of them. On a retry:
+/// - Commands with a stored reply get that reply.
+/// - Reads between them are not evaluated again, because a later command was applied.
+/// - Later commands are evaluated only if no later sequence of the session was applied.
+/// A new batch has a higher sequence than any that its session appended, by ConnectionSession.I1 and the order of forward streams.
+/// Sequences that write nothing leave gaps. Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
+/// The reply to a retry waits until the whole log at its evaluation is committed. Only then can no other leader find a record of an
+/// earlier attempt.
+/// Replies that a stamp cannot hold go into a page (C20), which is never later in the log than the stamp that refers to it.
+/// </summary>
+internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate)
+{
+    private readonly PooledBytes _items = new();
+    private readonly ByteBuffer _shortened = new();
+
+    /// <summary>The command whose record is stamped next. A retry would reapply a session write whose record lacks its stamp.</summary>
+    private int _stamped = -1;
+
+    private Term _term;
+    private WritePolicy _policy;
+
+    public LongReplies RecentReplies { get; } = new();
+
+    /// <inheritdoc cref="ShardServices.AllowsPages"/>
+    public Func<bool> AllowsPages { get; set; } = static () => true;
+
+    /// <summary>Whether every node can read <see cref="ReplyQuotes"/>.</summary>
+    public Func<bool> AllowsQuotes { get; set; } = static () => true;
+
+    /// <summary>Before each evaluation.</summary>
+    public void Begin(Term term, WritePolicy policy) => (_term, _policy) = (term, policy);
+
+    /// <summary>Returns the index at which a stamped batch's evaluation resumes. Commands that already have a reply are skipped.</summary>
+    /// <remarks>For a retry the staged keys must be open. They interrupt it if its long replies are on disk.</remarks>
+    public int Resume(CommandBatch batch, ref ReplyDependency dependency)
+    {
+        var sessions = store.Sessions;
+        if (!batch.MayBeAppended)
+        {
+            if (sessions.HighestOf(batch.Stamp.Id) < batch.Stamp.Sequence) return 0;
+            batch.RefuseUnanswered(ShardErrors.LeaderChanged);
+            return batch.Count;
+        }
+
+        dependency = dependency.And(ReplyDependency.Look(store.LastLsn));
+        switch (sessions.Judge(batch.Stamp, mayLeaveOut: !batch.IsExplicit, out var lsn, out var reply, out bool isKept))
+        {
+            case SessionVerdict.Append:
+                return 0;
+            case SessionVerdict.Repeat:
+                dependency = dependency.And(ReplyDependency.Repeat(lsn, _policy));
+                return Repeat(batch, lsn, reply, isKept, isNewest: sessions.HighestOf(batch.Stamp.Id) == batch.Stamp.Sequence);
+            case SessionVerdict.NothingWritten:
+                SetDefinite(batch, 0, ShardErrors.LeaderChanged);
+                return batch.Count;
+            case SessionVerdict.Gap:
+                SetGap(batch, sessions.HighestOf(batch.Stamp.Id));
+                return batch.Count;
+            default:
+                SetUnknown(batch, Lsn.None);
+                return batch.Count;
+        }
+    }
+
+    /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
+    /// <param name="keys">See <see cref="MoveRepliesToPage"/>, which may append a record.</param>
+    public SessionWrite Write(CommandBatch batch, int index, StagedKeys? keys = null)
+    {
+        if (!batch.HasStamp) return default;
+        _stamped = index;
+        EncodeReplies(batch, index);
+        if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, keys);
+        return new SessionWrite(batch.Stamp, _items.Written);
+    }
+
+    /// <summary>The command's record is in the log.</summary>
+    public void NoteRecord(CommandBatch batch, int index, Lsn lsn)
+    {
+        if (!batch.HasStamp) return;
+        Invariant.Check(_stamped == index, "R11: every record of a session's write is stamped");
+        _stamped = -1;
+        batch.RecordedThrough = index;
+        batch.RecordedBytes += _items.Length;
+        batch.NewestRecord = lsn;
+    }
+
+    /// <summary>
+    /// Whether another attempt of the same write arrived while this batch waited for values, on a newer stream or another connection. If
+    /// so, this attempt appends nothing more. A read of an ended stream stops too, because it could see later writes of its connection.
+    /// </summary>
+    public bool IsOvertaken(CommandBatch batch, int from)
+    {
+        if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
+        // A batch that has not started is checked as a whole by Resume.
+        if (from == 0 || !batch.HasStamp) return false;
+        long highest = store.Sessions.HighestOf(batch.Stamp.Id);
+        if (highest < batch.Stamp.Sequence) return !batch.NewestRecord.IsNone;
+        return highest > batch.Stamp.Sequence
+            || store.Sessions.Judge(batch.Stamp, mayLeaveOut: true, out var newest, out _, out _) != SessionVerdict.Repeat
+            || newest != batch.NewestRecord;
+    }
+
+    /// <summary>Evaluated commands keep their replies. Only the other attempt knows the outcome of the rest.</summary>
+    public static void Abandon(CommandBatch batch, int from)
+    {
+        batch.MayBeAppended = true;
+        batch.RefuseUnanswered(from, ShardErrors.LeaderChanged);
+    }
+
+    /// <summary>An explicit session must get the same reply on a retry even if nothing changed, so that reply needs a record too.</summary>
+    public ReplyDependency RecordAnswers(CommandBatch batch)
+    {
+        int last = batch.Count - 1;
+        while (last > batch.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
+        if (last <= batch.RecordedThrough) return ReplyDependency.None;
+        EncodeReplies(batch, last);
+        var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
+        if (result.Appended)
+        {
+            batch.CommandAt(last).AppendedLsn = result.Lsn.Value;
+            batch.RecordedThrough = last;
+            return ReplyDependency.BlindWrite(result.Lsn, _policy);
+        }
+
+        for (int i = batch.RecordedThrough + 1; i <= last; i++)
+            if (batch[i].IsWrite) batch.SetError(i, ShardErrors.Of(result.Refusal));
+        return ReplyDependency.None;
+    }
+
+    private void EncodeReplies(CommandBatch batch, int through, int bytesMax = SessionLimits.ReplyBytesMax)
+    {
+        _items.Reset();
+        int before = batch.RecordedThrough;
+        for (int i = before + 1; i <= through; i++)
+        {
+            if (i != through && !HasAnswerToKeep(batch, i)) continue;
+            ReplyItems.Write(_items, i - before - 1, batch.ReplyTo(i), batch.ReplyBytes(i), bytesMax);
+            before = i;
+        }
+
+        if (batch.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
+    }
+
+    /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
+    private static bool HasAnswerToKeep(CommandBatch batch, int index) =>
+        batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
+
+    private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
+    {
+        int last = -1;
+        batch.RecordedBytes = items.Length;
+        if (!isKept || !TryTakeReplies(ref items, batch, ref last) || !ReplyItems.Fits(items, batch, last))
+        {
+            if (batch.IsExplicit) SetApplied(batch, lsn);
+            else SetUnknown(batch, lsn);
+            return batch.Count;
+        }
+
+        batch.RecordedThrough = last;
+        batch.NewestRecord = lsn;
+        for (int i = 0; i < last; i++)
+            if (!batch.IsAnswered(i)) batch.SetError(i, ShardErrors.LeaderChanged);
+        if (isNewest) return last + 1;
+        SetDefinite(batch, last + 1, ShardErrors.LeaderChanged);
+        return batch.Count;
+    }
+
+    /// <summary>Returns false if long replies are gone, or do not fit the batch or the memory.</summary>
+    private bool TryTakeReplies(ref ReadOnlySpan<byte> items, CommandBatch batch, ref int last)
+    {
+        while (true)
+        {
+            if (!ReplyItems.TryTakeReference(ref items, out var lsn))
+            {
+                var rest = items;
+                if (!ReplyItems.TryTake(ref rest, batch, ref last)) return items is [] or [ReplyItems.EndMark];
+                items = rest;
+                continue;
+            }
+
+            var stored = ReadReplies(lsn);
+            if (stored.IsEmpty) return false;
+            while (!stored.IsEmpty)
+                if (!ReplyItems.TryTake(ref stored, batch, ref last)) return false;
+        }
+    }
+
+    /// <summary>Empty if they are not available.</summary>
+    private ReadOnlySpan<byte> ReadReplies(Lsn lsn)
+    {
+        var key = LongReplies.KeyOf(lsn);
+        var lookup = store.Find(key);
+        try
+        {
+            int length = lookup.Found ? lookup.ValueLength(PageKey.Bytes) : 0;
+            if (length < sizeof(long) || !staged.TryBorrow(key.Span, lookup.Location, 0, length, out var page)) return default;
+            long end = BinaryPrimitives.ReadInt64LittleEndian(page[^sizeof(long)..]);
+            if (end == lsn.Value) return page[..^sizeof(long)];
+            _items.Reset();
+            return end == ~lsn.Value && staged.Quotes.TryExpand(page[..^sizeof(long)].ToArray(), lsn, _items) ? _items.Written : default;
+        }
+        catch (Exception e) when (e is CommandLimitException or OutOfMemoryException)
+        {
+            return default; // The write has run, so it must not get -OOM.
+        }
+    }
+
+    /// <summary>Sets a definite error after the leader has searched its log. It is released once that log is committed.</summary>
+    private static void SetDefinite(CommandBatch batch, int from, ReadOnlySpan<byte> error)
+    {
+        for (int i = from; i < batch.Count; i++)
+            if (!batch.IsAnswered(i)) batch.SetError(i, error);
+    }
+
+    private void SetUnknown(CommandBatch batch, Lsn lsn)
+    {
+        batch.ClearReplies();
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch[i].IsWrite) batch.SetUnknown(i, batch.Shard, _term.Value, lsn.Value);
+            else batch.SetError(i, ShardErrors.LeaderChanged);
+        }
+    }
+
+    private static void SetApplied(CommandBatch batch, Lsn lsn)
+    {
+        Span<byte> text = stackalloc byte[192];
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, "
+            + $"shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was a different command", out int length);
+        batch.ClearReplies();
+        SetDefinite(batch, 0, text[..length]);
+    }
+
+    private static void SetGap(CommandBatch batch, long highest)
+    {
+        Span<byte> text = stackalloc byte[192];
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"SESSIONGAP nothing was applied: "
+            + $"sequence {batch.Stamp.Sequence} is not the next of this session, shard={batch.Shard} next={highest + 1}", out int length);
+        SetDefinite(batch, 0, text[..length]);
+    }
+
+    /// <summary>Replaces the encoded replies by a reference to a page, unless they are too long even for that.</summary>
+    /// <param name="keys">Those of the command, whose record takes the page. Without them it gets a record of its own first.</param>
+    private void MoveRepliesToPage(CommandBatch batch, int index, StagedKeys? keys)
+    {
+        int bytes = 0;
+        for (int i = batch.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
+        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !AllowsPages())) return;
+        var lsn = store.LastLsn.Next;
+        EncodeReplies(batch, index, LongReplies.BytesMax);
+        // The client repeats a named write whenever it likes, so that reply must not depend on old values.
+        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, keys?.Writes, !batch.IsExplicit && TryQuote(keys)))
+        {
+            EncodeReplies(batch, index);
+            return;
+        }
+
+        RecentReplies.Add(lsn);
+        _items.Reset();
+        ReplyItems.WriteReference(_items, lsn);
+    }
+
+    private bool TryQuote(StagedKeys? keys)
+    {
+        if (keys is null || !AllowsQuotes() || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
+        _items.Truncate(0);
+        _items.Append(_shortened.Span);
+        _shortened.Reset();
+        return true;
+    }
+
+    private bool TryPutReplies(Lsn lsn, StagedWrites? writes, bool hasQuotes)
+    {
+        BinaryPrimitives.WriteInt64LittleEndian(_items.Reserve(sizeof(long)), hasQuotes ? ~lsn.Value : lsn.Value);
+        var key = LongReplies.KeyOf(lsn);
+        if (writes is null) return store.AppendPut(_term, store.Stamp(clock), session: default, key.Span, _items.Written).Appended;
+        if (!writes.HasRoom(_items.Length)) return false;
+        writes.IsAccepted = true;
+        _items.Written.CopyTo(writes.Put(key.Span, _items.Length));
+        return true;
+    }
+
+    /// <summary>After the first quarter of a sequence's bytes, the rest suffices for a reference in each remaining record.</summary>
+    private bool FitsStamp(CommandBatch batch) =>
+        _items.Length <= (batch.RecordedBytes < SessionLimits.SequenceBytesMax / 4 ? SessionLimits.ReplyBytesMax : 10);
+}

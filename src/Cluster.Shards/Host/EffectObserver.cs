@@ -1,0 +1,3 @@
+namespace Cluster.Shards.Host;
+
+internal delegate void EffectObserver(in Effect effect);

@@ -1,0 +1,48 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace Cluster.Actors.Shards;
+
+/// <summary>
+/// Compiles the leader's code before the node first leads. Otherwise its first writers wait while hundreds of methods are compiled one by
+/// one. A program that was compiled ahead of time has little left to do.
+/// </summary>
+public static class FirstLeadership
+{
+    private const BindingFlags Declared =
+        BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+
+    /// <summary>Whole namespaces, with those inside them. A list of methods would go out of date unnoticed.</summary>
+    private static readonly string[] Places =
+    [
+        "Cluster.Replication", "Cluster.Actors.Shards", "Cluster.Shards.Host", "Cluster.Shards.Batches", "Cluster.Shards.Execution",
+        "Cluster.Shards.Reads", "Cluster.Shards.Followers", "Cluster.Shards.Upkeep", "Cluster.Shards.Clocks", "Cluster.Shards.Slots",
+        "Cluster.Storage.Store", "Cluster.Storage.Log", "Cluster.Storage.Threading", "Cluster.Storage.Sessions", "Cluster.Storage.State",
+    ];
+
+    /// <summary>Uses most of a core for up to a second. Do not call it on a dispatcher.</summary>
+    public static void Prepare() => Prepare(
+        from layer in new[] { typeof(ReplicaCore), typeof(ShardReplica), typeof(ShardStore) }
+        from type in layer.Assembly.GetTypes()
+        where type.Namespace == typeof(ShardStore).Namespace
+            || Places.Any(place => type.Namespace?.StartsWith(place, StringComparison.Ordinal) == true)
+        select type);
+
+    /// <summary>Skips generics, whose type arguments are unknown here, and delegates, which the runtime implements.</summary>
+    public static void Prepare(IEnumerable<Type> types)
+    {
+        foreach (var type in types)
+        {
+            if (type.ContainsGenericParameters || type.IsSubclassOf(typeof(Delegate))) continue;
+            foreach (var method in type.GetMethods(Declared)) Prepare(method);
+            foreach (var constructor in type.GetConstructors(Declared)) Prepare(constructor);
+        }
+    }
+
+    private static void Prepare(MethodBase method)
+    {
+        // Preparing an import loads its library, which another system lacks.
+        if (method.Attributes.HasFlag(MethodAttributes.PinvokeImpl)) return;
+        if (!method.IsAbstract && !method.ContainsGenericParameters) RuntimeHelpers.PrepareMethod(method.MethodHandle);
+    }
+}

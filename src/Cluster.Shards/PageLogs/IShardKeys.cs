@@ -1,0 +1,22 @@
+using Cluster.Actors.PageLogs;
+
+namespace Cluster.Shards.PageLogs;
+
+/// <summary>Without a value the key is deleted.</summary>
+internal readonly record struct KeyChange(byte[] Key, ReadOnlyMemory<byte>? Value = null);
+
+/// <summary>A committed value, and the token that stays valid only while the value is unchanged.</summary>
+/// <param name="WasRefused">The changes that were sent with the read have certainly not been applied.</param>
+internal readonly record struct WatchedValue(byte[]? Value, WatchToken Token, bool WasRefused = false);
+
+/// <summary>What a page log needs of its shard. After a <see cref="PageLogException"/> a write may still take effect.</summary>
+internal interface IShardKeys
+{
+    /// <param name="local">Read the committed state of this node's replica, which may be behind.</param>
+    Task<byte[]?[]> GetAsync(IReadOnlyList<byte[]> keys, bool local);
+
+    Task SetAsync(byte[] key, byte[] value);
+
+    /// <summary>Commits the changes, if any, as one record if the token of the guard key is valid. Then reads the guard key.</summary>
+    Task<WatchedValue> ExchangeAsync(byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes);
+}

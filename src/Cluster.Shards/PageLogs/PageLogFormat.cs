@@ -1,0 +1,103 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using Cluster.Actors.PageLogs;
+using Cluster.Storage.Checksums;
+
+namespace Cluster.Shards.PageLogs;
+
+/// <summary>The keys and values of a page log (docs/formats/page-log.md).</summary>
+internal static class PageLogFormat
+{
+    private const byte Version = 1;
+    private const int HeadNumbers = 6;
+    private const int LevelNumbers = 7;
+
+    /// <summary>Lists the created SQLite databases whose logs are in the shard.</summary>
+    public static readonly byte[] CatalogKey = [.. SystemKeys.Prefix, .. "sqlite-catalog"u8];
+
+    /// <summary>The log KIND/NAME is in the shard of the key NAME in database 0. Null if the system key belongs to no log.</summary>
+    public static int? SlotOfKey(ReadOnlySpan<byte> systemKey)
+    {
+        if (!systemKey[SystemKeys.Prefix.Length..].StartsWith("pl/"u8)) return null;
+        var rest = systemKey[(SystemKeys.Prefix.Length + "pl/"u8.Length)..];
+        rest = rest[(rest.IndexOf((byte)'/') + 1)..];
+        return rest.IndexOf((byte)'/') is >= 0 and var end ? HashSlot.Of(rest[..end]) : null;
+    }
+
+    public static byte[] HeadKey(string log) => Key($"{log}/head");
+
+    public static byte[] RequestKey(string log) => Key($"{log}/request");
+
+    public static byte[] EntryKey(string log, int level, long index) => Key($"{log}/e/{level}/{index}");
+
+    public static byte[] PartKey(string log, int level, long last, long part) => Key($"{log}/p/{level}/{last}/{part}");
+
+    public static byte[] NoteKey(string log, long last) => Key($"{log}/n/{last}");
+
+    public static byte[] Write(PageLogHead head)
+    {
+        byte[] holder = head.Holder.ToByteArray(bigEndian: true);
+        List<long> numbers = [head.Revision, head.ClearedIn, head.Generation, head.Nonce, NumberAt(holder, 0), NumberAt(holder, 1)];
+        foreach (var (number, level) in head.Levels.Index().Where(row => row.Item != default))
+            numbers.AddRange(number, level.Start, level.End, level.Last, level.Bytes, level.StagedLast, level.StagedParts);
+        return Pack([.. numbers]);
+    }
+
+    public static PageLogHead ReadHead(byte[]? value)
+    {
+        if (value is null) return PageLogHead.Empty;
+        if (Unpack(value) is not [var revision, var clearedIn, var generation, var nonce, _, _, ..] numbers) throw Damaged();
+        var holder = new Guid(value.AsSpan(1 + 4 * sizeof(long), 16), bigEndian: true);
+        var head = new PageLogHead { Revision = revision, ClearedIn = clearedIn, Generation = generation, Nonce = nonce, Holder = holder };
+        foreach (long[] row in numbers.Skip(HeadNumbers).Chunk(LevelNumbers))
+        {
+            if (row is not [>= 0 and < PageLogHead.LevelCount, >= 0, _, >= 0, >= 0, >= 0, >= 0] || row[2] < row[1]) throw Damaged();
+            head = head.With((int)row[0], new PageLogLevel(row[1], row[2], row[3], row[4], row[5], row[6]));
+        }
+
+        return head;
+    }
+
+    public static byte[] Write(PageLogEntry entry) => Pack(entry.First, entry.Last, entry.Bytes, entry.Time.ToUnixTimeMilliseconds());
+
+    public static PageLogEntry ReadEntry(int level, byte[] value) =>
+        Unpack(value) is [> 0 and var first, var last, > 0 and var bytes, >= 0 and var time]
+        && first <= last && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? new PageLogEntry(level, first, last, bytes, DateTimeOffset.FromUnixTimeMilliseconds(time))
+            : throw Damaged();
+
+    public static byte[] WriteRequest(long generation) => Pack(generation);
+
+    public static long ReadRequest(byte[]? value) => value is null ? 0 : Unpack(value) is [var generation] ? generation : throw Damaged();
+
+    private static byte[] Key(FormattableString name) =>
+        [.. SystemKeys.Prefix, .. "pl/"u8, .. Encoding.UTF8.GetBytes(name.ToString(CultureInfo.InvariantCulture))];
+
+    private static byte[] Pack(params ReadOnlySpan<long> numbers)
+    {
+        byte[] value = new byte[1 + numbers.Length * sizeof(long) + sizeof(uint)];
+        value[0] = Version;
+        for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(1 + i * sizeof(long)), numbers[i]);
+        BinaryPrimitives.WriteUInt32LittleEndian(value.AsSpan(^sizeof(uint)), Crc32C.Compute(value.AsSpan(..^sizeof(uint))));
+        return value;
+    }
+
+    private static long[] Unpack(ReadOnlySpan<byte> value)
+    {
+        if (value is [not Version and var version, ..])
+            throw new PageLogException(PageLogProblem.Unreadable, $"the page log has version {version}; this build reads {Version}");
+        if (value.Length % sizeof(long) != 1 + sizeof(uint)
+            || BinaryPrimitives.ReadUInt32LittleEndian(value[^sizeof(uint)..]) != Crc32C.Compute(value[..^sizeof(uint)]))
+            throw Damaged();
+        long[] numbers = new long[value.Length / sizeof(long)];
+        for (int i = 0; i < numbers.Length; i++) numbers[i] = NumberAt(value[1..], i);
+        return numbers;
+    }
+
+    private static long NumberAt(ReadOnlySpan<byte> bytes, int index) =>
+        BinaryPrimitives.ReadInt64LittleEndian(bytes[(index * sizeof(long))..]);
+
+    private static PageLogException Damaged() =>
+        new(PageLogProblem.Unreadable, "a value of the page log is damaged; check the node's data with `cluster verify`");
+}

@@ -1,0 +1,31 @@
+using Cluster.Shards.Host.Leading;
+using Cluster.Shards.Resharding;
+
+namespace Cluster.Shards.Reads;
+
+/// <summary>Keeps the <see cref="DirectReader"/> of the shard's queue in step with the replica.</summary>
+/// <remarks>
+/// Invariant: it runs before each of the core's effects. So readers lose their confirmation before any message leaves that could let
+/// another replica lead, such as a vote, a TimeoutNow or a configuration.
+/// </remarks>
+internal sealed class DirectReadGate(ReplicaContext context, ShardServices services, Freshness freshness, MoveGate move)
+{
+    private readonly ShardQueue? _queue = services.QueueOf(context.Shard);
+    private readonly Leadership _leadership = context.Leadership;
+
+    public void Review()
+    {
+        if (_queue is null) return;
+        if (_leadership.IsFenced || !freshness.IsComplete || services.Clocks is { IsAgreed: false }
+            || !move.ServesCommitted || (_leadership.IsLeading && !move.Serves))
+        {
+            _queue.Reader = null;
+            return;
+        }
+
+        var term = _leadership.CanAppend && context.Core.Term == _leadership.Term ? _leadership.Term : Term.None;
+        if (_queue.Reader is not { } reader || reader.Term != term)
+            _queue.Reader = reader = new DirectReader(services, context.Store, context.Cell, term);
+        if (!term.IsNone) reader.ConfirmedUntil = context.Core.ConfirmedUntil;
+    }
+}

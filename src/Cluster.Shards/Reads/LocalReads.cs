@@ -1,0 +1,106 @@
+using System.Globalization;
+using System.Text.Unicode;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Host.Leading;
+using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Resharding;
+
+namespace Cluster.Shards.Reads;
+
+/// <summary>Serves READONLY batches from this replica's committed state, within the staleness that the client allows.</summary>
+internal sealed class LocalReads(
+    ReplicaContext context, BatchAppender appender, ShardClock clock, ColdReads coldReads, Freshness freshness, Bookmarks bookmarks,
+    Resync resync, ReplicaParking parking, MoveGate move)
+{
+    private readonly Leadership _leadership = context.Leadership;
+
+    /// <summary>Commands evaluated since the replica started.</summary>
+    public long Commands { get; private set; }
+
+    /// <summary>The batch whose evaluation threw.</summary>
+    public CommandBatch? Interrupted { get; private set; }
+
+    /// <summary>In the format of CLUSTER NODES.</summary>
+    private string Leader => freshness.Leader is { } leader ? leader.ToString("N") + "00000000" : "none";
+
+    /// <summary>On a leader, a read with a staleness bound is evaluated like any other read.</summary>
+    public bool Serves(CommandBatch batch) =>
+        batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
+        && ((freshness.IsComplete && move.ServesCommitted && !GoesToReview(batch)) || batch.IsAdministrative);
+
+    /// <summary>Returns false if the batch needs the leader after all.</summary>
+    public bool TryRead(CommandBatch batch, ValueFetch? heads = null)
+    {
+        if (_leadership.IsFenced) batch.Reject(ShardErrors.Failed);
+        else if (batch.IsAdministrative) Describe(batch, context.Clock.Now);
+        else if (batch.MaxStalenessMicros == 0 || IsFreshEnough(batch.MaxStalenessMicros, context.Clock.Now))
+            return TryEvaluate(batch, heads);
+        else RejectStale(batch, context.Clock.Now);
+        return true;
+    }
+
+    /// <summary>Without a leader the move cannot go on either, and the next one begins its review again.</summary>
+    private bool GoesToReview(CommandBatch batch) => move.NeedsReview(batch) && context.Cell.Leadership.Leader is not null;
+
+    private bool TryEvaluate(CommandBatch batch, ValueFetch? heads)
+    {
+        Interrupted = batch;
+        Commands += batch.Count;
+        bool isServed = CommittedReader.TryEvaluate(context.Store, appender, batch, clock.ReadTime, out var cold, heads);
+        Interrupted = null;
+        if (!isServed) return false;
+        context.Cell.Counters.Evaluated(batch, 0, batch.Count);
+        if (cold is not null) coldReads.Start(batch, cold, ReplyDependency.None, Term.None);
+        else batch.Complete();
+        return true;
+    }
+
+    public void Describe(CommandBatch batch, long now)
+    {
+        if (batch[0].Kind == CommandKind.Staleness) ReportStaleness(batch, now);
+        else if (batch[0].Kind != CommandKind.WaitBookmark) batch.Reject("ERR unknown command kind"u8);
+        else if (resync.NeedsSnapshot) batch.Reject(ShardErrors.NewCopyNeeded);
+        else bookmarks.Wait(batch, now);
+    }
+
+    /// <summary>In µs; null if unknown.</summary>
+    private long? Staleness(long now) => _leadership.IsLeading ? 0 : freshness.AgeAt(now);
+
+    private bool IsFreshEnough(long bound, long now)
+    {
+        if (Staleness(now) <= bound) return true;
+        // Unparking collects what the node heartbeats know about freshness.
+        parking.Unpark(now);
+        return Staleness(now) <= bound;
+    }
+
+    private void RejectStale(CommandBatch batch, long now)
+    {
+        Span<byte> text = stackalloc byte[256];
+        var (shard, allowed, culture) = (context.Shard, batch.MaxStalenessMicros / 1000, CultureInfo.InvariantCulture);
+        int length;
+        if (Staleness(now) is { } age)
+        {
+            Utf8.TryWrite(text, culture, $"TRYAGAIN shard {shard} on this node is up to {age / 1000} ms behind its leader {Leader}, "
+                + $"and {allowed} ms are allowed", out length);
+        }
+        else
+        {
+            Utf8.TryWrite(text, culture, $"TRYAGAIN shard {shard} on this node has not heard from its leader {Leader} yet, "
+                + $"and {allowed} ms behind are allowed", out length);
+        }
+
+        batch.Reject(text[..length]);
+    }
+
+    private void ReportStaleness(CommandBatch batch, long now)
+    {
+        if (!_leadership.IsLeading) parking.Unpark(now);
+        Span<byte> text = stackalloc byte[256];
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"shard={context.Shard} behind-ms={Staleness(now) / 1000 ?? -1} "
+            + $"applied={context.Store.CommitLsn.Value} leader={Leader} copy-needed={(context.Cell.IsStale ? 1 : 0)}", out int length);
+        batch.SetBulk(0, text[..length]);
+        batch.Complete();
+    }
+}

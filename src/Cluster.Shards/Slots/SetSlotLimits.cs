@@ -1,0 +1,19 @@
+using Cluster.Actors.Wire;
+
+namespace Cluster.Actors.Slots;
+
+/// <summary>
+/// Sets the default limits of archiver and consumer slots, overriding cluster.slots; 0 means no limit. The reply is
+/// <c>SlotSettings</c>, once they are durable.
+/// </summary>
+public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros)
+{
+    internal static SetSlotLimits Read(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());
+
+    internal void WriteTo(WireWriter writer)
+    {
+        writer.I64(MaxRecords);
+        writer.I64(MaxBytes);
+        writer.I64(MaxIdleMicros);
+    }
+}

@@ -1,0 +1,122 @@
+using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.PubSub;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Upkeep.Expiry;
+
+/// <summary>
+/// Active expiry on the leader (S11): appends deletes for expired keys, a bounded number per round. Key names that are not in memory are
+/// read by a worker, one read at a time. The keys that FLUSHDB has abandoned go the same way.
+/// </summary>
+internal sealed class ExpirySweep(
+    ShardStore store, HybridClock clock, WatchedKeys watched, ShardEvents events, IBlockingWorkers workers, IShardMailbox mailbox)
+{
+    /// <summary>Pause between rounds that find everything done.</summary>
+    private const long PauseMicros = 100_000;
+
+    /// <summary>Pause while there is more to do.</summary>
+    private const long BusyPauseMicros = 10_000;
+
+    private const int KeysPerRound = 512;
+
+    private readonly List<ExpiredKey> _found = [];
+    private readonly AbandonedKeys _abandoned = new(store);
+    private byte[] _key = new byte[256];
+    private ExpiryCursor _cursor;
+    private ExpiryRead? _reading;
+    private long _nextAt;
+
+    /// <summary>When a round is due, in monotonic µs.</summary>
+    public long DueAt => (store.ExpiringCount > 0 || store.Databases.HasAbandonedKeys) && _reading is null ? _nextAt : long.MaxValue;
+
+    /// <summary>Starts over for a new term.</summary>
+    public void Begin()
+    {
+        _cursor = default;
+        _reading = null;
+        _nextAt = 0;
+    }
+
+    /// <summary>Only while this replica leads and may append.</summary>
+    public void Run(Term term, long now)
+    {
+        if (now < DueAt) return;
+        _found.Clear();
+        long time = clock.Now;
+        store.NextExpired(time, KeysPerRound, ref _cursor, _found);
+        var cold = store.IsCongested ? null : _abandoned.Next();
+        _nextAt = now + (_cursor.IsAtStart && cold is null ? PauseMicros : BusyPauseMicros);
+        foreach (var key in _found)
+        {
+            var outcome = store.ReadKeyFromMemory(key.Location, _key, out int length);
+            if (outcome == ValueReadOutcome.Copied && length > _key.Length)
+            {
+                _key = new byte[length];
+                outcome = store.ReadKeyFromMemory(key.Location, _key, out length);
+            }
+
+            // The worker also reads the heads of collections with pages.
+            if (outcome == ValueReadOutcome.Copied && !KeyTags.HasPages(key.Location.Tag)) Delete(_key.AsSpan(0, length), term, time);
+            else (cold ??= []).Add(key.Location);
+        }
+
+        if (cold is null) return;
+        var read = new ExpiryRead(store, cold, term, mailbox);
+        if (workers.TryRun(read)) _reading = read;
+    }
+
+    /// <summary>The names that were not in memory.</summary>
+    public void ReadDone(ExpiryRead read, Term term, bool mayAppend)
+    {
+        if (read != _reading) return;
+        _reading = null;
+        if (!mayAppend || term != read.Term) return;
+        long time = clock.Now;
+        foreach (var (key, place, head) in read.Keys) Delete(key, term, time, place, head);
+    }
+
+    /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>
+    private void Delete(ReadOnlySpan<byte> key, Term term, long time, ValueLocation headPlace = default, byte[]? head = null)
+    {
+        var lookup = store.Find(key);
+        bool hasPages = KeyTags.HasPages(lookup.Tag);
+        bool isAbandoned = lookup.Found && store.Databases.LabelOf(key) == DatabaseTable.None;
+        if (!(isAbandoned || lookup.IsExpired(time)) || (hasPages && lookup.Location != headPlace)) return;
+        var result = store.AppendExpiry(term, store.Stamp(clock), key, hasPages ? head : null);
+        if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
+        if (result.Appended) events.Expired(result.Lsn, key, lookup.Tag);
+    }
+}
+
+/// <summary>Reads the names of expired keys. Comes back to the shard as a message.</summary>
+internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox)
+    : IBlockingWork, IShardEvent
+{
+    public Term Term => term;
+
+    public List<(byte[] Key, ValueLocation Place, byte[]? Head)> Keys { get; } = [];
+
+    public void Run()
+    {
+        byte[] key = new byte[256];
+        foreach (var place in places)
+        {
+            try
+            {
+                var outcome = store.ReadKey(place, key, out int length);
+                if (length > key.Length) outcome = store.ReadKey(place, key = new byte[length], out length);
+                byte[]? head = KeyTags.HasPages(place.Tag) ? new byte[PageRange.HeadBytes] : null;
+                if (outcome == ValueReadOutcome.Copied && head is not null)
+                    outcome = store.ReadFromDisk(place, key.AsSpan(0, length), head);
+                if (outcome == ValueReadOutcome.Copied) Keys.Add((key.AsSpan(0, length).ToArray(), place, head));
+            }
+            catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
+            {
+                // An unreadable key stays until its repair has failed. Then it goes, as by DEL, without its pages.
+                if (store.Repair.IsLost(place, out byte[]? lost) && lost is not null) Keys.Add((lost, place, null));
+            }
+        }
+
+        mailbox.Post(this);
+    }
+}

@@ -1,0 +1,28 @@
+using Cluster.Storage.Keys.Pending;
+
+namespace Cluster.Storage.Keys.Lookup;
+
+/// <summary>Looks up keys that have no pending change, and so are the same in the committed and the newest state. Any thread.</summary>
+/// <remarks>
+/// S40: the caller reads the commit LSN, then the keys, then <see cref="RecentChanges"/>. The directory held every record up to that LSN.
+/// If no later record changes the keys, they were all as found at that LSN, and were still the newest when the lookup ended.
+/// </remarks>
+internal sealed class SettledKeys(KeyState state)
+{
+    /// <summary>Returns false if one of the keys may have changed after <paramref name="commit"/>, or may be about to.</summary>
+    /// <param name="commit">The store's commit LSN, read before the spaces of these keys were.</param>
+    /// <exception cref="ObjectDisposedException">The store is closed.</exception>
+    public bool TryFind(Lsn commit, ReadOnlySpan<KeyHash> hashes, Span<KeyLookup> found)
+    {
+        state.Directory.FindAll(hashes, found);
+        Volatile.ReadBarrier();
+        return !state.Overlay.Recent.AnyAfter(commit, hashes);
+    }
+
+    /// <summary>Call it before the values of a few keys are read.</summary>
+    public void PrefetchValues(ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
+    {
+        if (hashes.Length > 1)
+            state.Cache?.Prefetch(state.NumberInCache, hashes, found);
+    }
+}

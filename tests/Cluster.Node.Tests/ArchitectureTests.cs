@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Node.Tests;
 
-/// <summary>Imports point down only: Node → Actors → Commands → Storage. The replication core knows no Akka, files or clocks.</summary>
+/// <summary>What the project references do not enforce. The replication core knows no Akka, files or clocks.</summary>
 public class ArchitectureTests
 {
     [Fact]
@@ -24,11 +24,24 @@ public class ArchitectureTests
         Assert.DoesNotContain(References(typeof(Keyspace)), name => !IsRuntime(name) && name is not ("Cluster.Storage" or "KeraLua"));
 
     [Fact]
-    public void Actors_reference_Commands_Storage_and_Akka_only() =>
-        Assert.DoesNotContain(References(typeof(Actors.Shards.ShardRouter)),
+    public void The_replication_core_references_only_Storage() =>
+        Assert.Equal(["Cluster.Storage"], References(typeof(Actors.Shards.Core.ReplicaCore)).Where(name => !IsRuntime(name)));
+
+    [Fact]
+    public void Shards_use_of_Akka_only_its_log_levels_templates_and_dead_letter_mark()
+    {
+        var types = typeof(Actors.Shards.ShardRouter).Assembly.GetTypes();
+        var used = types.SelectMany(CompiledCode.TypesUsedBy).Concat(types.SelectMany(type => type.GetInterfaces()));
+        Assert.Equal(
+            ["Akka.Event"], used.Select(type => type.Namespace).Where(name => name?.Split('.')[0] == "Akka").Distinct());
+    }
+
+    [Fact]
+    public void Actors_reference_only_the_layers_below_and_Akka() =>
+        Assert.DoesNotContain(References(typeof(Actors.NodeGuardian)),
             name => !IsRuntime(name) && name.Split('.')[0] != "Akka"
-                && name is not ("Cluster.Commands" or "Cluster.Storage" or "Cluster.Persistence" or "Hyperion" or "Google.Protobuf"
-                    or "Cluster.Archive" or "Cluster.ObjectStores"));
+                && name is not ("Cluster.Shards" or "Cluster.Replication" or "Cluster.Commands" or "Cluster.Storage" or "Hyperion"
+                    or "Cluster.Persistence" or "Google.Protobuf" or "Cluster.Archive" or "Cluster.ObjectStores"));
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(
@@ -58,7 +71,7 @@ public class ArchitectureTests
     [Trait("Guarantee", "G8")]
     public void The_replication_core_knows_neither_Akka_nor_files_nor_clocks()
     {
-        foreach (string file in Repository.Sources("src", "Cluster.Actors", "Shards", "Core"))
+        foreach (string file in Repository.Sources("src", "Cluster.Replication"))
             Refuse(file, @"\busing Akka|\bIActorRef\b|\bSystem\.IO\b|\bFile\.|\bTimeProvider\b|\bDateTime(Offset)?\b|\bStopwatch\b|"
                 + @"\bEnvironment\.|\bRandom\.Shared\b|\bTask\b|\bThread\b|\bShardStore\b|\bShardLog\b");
     }
@@ -67,11 +80,14 @@ public class ArchitectureTests
     public void The_compiled_client_protocol_uses_no_Akka_and_of_Storage_only_values_and_counters()
     {
         string[] shared = ["DurationHistogram", "Lsn", "ReplicationSlot", "ReplicationSlotKind", "SlotInvalidation", "SlotProgress"];
-        var uses = typeof(Release).Assembly.GetTypes().Where(type => type.Namespace == "Cluster.Node.Resp")
+        var uses = typeof(Release).Assembly.GetTypes()
+            .Where(type => type.Namespace?.Split('.') is ["Cluster", "Server", "Redis", ..] or ["Cluster", "Node", "Resp"])
             .SelectMany(CompiledCode.TypesUsedBy, (user, used) => (User: user, Used: used)).ToList();
         Assert.Contains(uses, use => use.Used == typeof(Storage.DurationHistogram));
         Assert.All(uses, use => Assert.False(
-            use.Used.Namespace?.Split('.') is ["Akka", ..] or ["Cluster", "Storage", ..] && !shared.Contains(use.Used.Name),
+            use.Used.Namespace?.Split('.') is ["Akka", ..] or (
+                ["Cluster", "Storage", ..] and not [_, _, "Memory" or "Platform" or "Threading"])
+                && !shared.Contains(use.Used.Name),
             $"{use.User} uses {use.Used}"));
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Event;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
@@ -10,9 +11,6 @@ using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
 
-using Akka.Cluster;
-using AkkaCluster = Akka.Cluster.Cluster;
-
 /// <summary>
 /// Discovers the node's cluster. It exchanges <see cref="ContactInfo"/> with the seed nodes and all nodes of the topology. It drives
 /// <see cref="BootstrapCore"/> until there is a topology, then <see cref="JoinCore"/> to join and stay in the Akka cluster. Its path is
@@ -22,14 +20,13 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
-public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
+public sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
     /// <summary>Other builds address this actor by its path, so the name must not change.</summary>
     public const string Name = "bootstrap";
 
     private const long ProbeEveryMicros = 300_000;
     private const long SettledProbeEveryMicros = 1_000_000;
-    private const long RejoinMicros = 10_000_000;
     private const long AnnounceEveryMicros = 1_000_000;
 
     /// <summary>A new node may take the name of a node that has been unreachable for this long.</summary>
@@ -40,7 +37,11 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     private readonly DiscoverySettings _settings;
     private readonly NodeContext _node;
     private readonly BootstrapCore _bootstrap;
+
     private readonly JoinCore _join;
+    private readonly AkkaMembership _membership;
+    private readonly ConflictLog _conflicts;
+
     private readonly MonotonicClock _clock;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
@@ -50,10 +51,69 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     private Phase _phase = Phase.Asking;
     private string _waiting = "";
     private long _probedAt = long.MinValue / 2;
-    private long _joinedAt = long.MinValue / 2;
     private long _announcedAt = long.MinValue / 2;
     private TopologyContent? _unstored;
     private bool _ended;
+
+    private void Probe(long now)
+    {
+        _probedAt = now;
+        if (_unstored is { } content) Store(content);
+        var info = OwnInfo(isAnswer: false, now);
+        foreach (string remote in ContactPoints()) At(remote).Tell(info, Self);
+    }
+
+    private void OnTopologyCommitted(TopologyCommitted message)
+    {
+        if (_phase == Phase.Asking) return;
+        if ((Topology is null || message.Content.IsNewerThan(Topology))
+            && _settings.Levels.Refusal("this node", message.Content.RequiredLevel) is { } otherLevel)
+        {
+            Refuse(otherLevel);
+        }
+        else if (Topology is null)
+        {
+            _bootstrap.On(message);
+            SettleIfCommitted();
+        }
+        else if (message.Content.IsNewerThan(Topology))
+        {
+            Context.Parent.Tell(new TopologyKnown(message.Content));
+        }
+    }
+
+    /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
+    private void Store(TopologyContent content)
+    {
+        try
+        {
+            _bootstrap.Keep(content);
+            _unstored = null;
+        }
+        catch (StorageFailedException e) when (e.IsTransient)
+        {
+            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {Cause}", e.Message);
+            _unstored = content;
+        }
+    }
+
+    private void OnGrantAnswer(GrantAnswer message)
+    {
+        if (_phase == Phase.Settled) _join.OnAnswer(message.Node, message.Granted, Now);
+    }
+
+    private void Report(string waiting)
+    {
+        if (_waiting == waiting) return;
+        _waiting = waiting;
+        _node.Host.Waiting(waiting);
+    }
+
+    private void End()
+    {
+        _ended = true;
+        Timers.CancelAll();
+    }
 
     public DiscoveryActor(NodeContext node)
     {
@@ -65,6 +125,8 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
             settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
         { ReadDatabases = settings.ReadDatabases };
         _join = new JoinCore(settings.Self);
+        _membership = new AkkaMembership(node, _join, Context.System, Self, _log);
+        _conflicts = new ConflictLog(_log, _clock);
         _startedAt = Now;
     }
 
@@ -131,16 +193,6 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         if (_phase == Phase.Settled) FollowJoinRule(now);
     }
 
-    // Contacts
-
-    private void Probe(long now)
-    {
-        _probedAt = now;
-        if (_unstored is { } content) Store(content);
-        var info = OwnInfo(isAnswer: false, now);
-        foreach (string remote in ContactPoints()) At(remote).Tell(info, Self);
-    }
-
     private void OnContact(ContactInfo info)
     {
         if (_ended) return;
@@ -186,7 +238,8 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
 
     private ContactInfo OwnInfo(bool isAnswer, long now)
     {
-        var joined = JoinedNodes(out string formed);
+        string formed = "";
+        var joined = _phase == Phase.Settled ? _membership.JoinedNodes(Topology!, out formed) : [];
         return new ContactInfo(
             isAnswer, _settings.Self, _settings.ProcessId, _settings.StartedAt, _phase == Phase.Settled, Topology?.ClusterId ?? Guid.Empty,
             _settings.Expect, _bootstrap.Sees(now), formed, joined, Topology?.Epoch ?? 0,
@@ -211,8 +264,6 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     private bool AllHaveReplied() => !ContactPoints().Any(HasNotReplied);
 
     private bool HasNotReplied(string remote) => remote != _settings.Self.Remote && !_answered.Contains(remote);
-
-    // Bootstrap
 
     private void OnPropose(Propose message)
     {
@@ -270,28 +321,7 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         _bootstrap.Outbox.Clear();
     }
 
-    // Topology
-
     private TopologyContent? Topology => _bootstrap.Committed;
-
-    private void OnTopologyCommitted(TopologyCommitted message)
-    {
-        if (_phase == Phase.Asking) return;
-        if ((Topology is null || message.Content.IsNewerThan(Topology))
-            && _settings.Levels.Refusal("this node", message.Content.RequiredLevel) is { } otherLevel)
-        {
-            Refuse(otherLevel);
-        }
-        else if (Topology is null)
-        {
-            _bootstrap.On(message);
-            SettleIfCommitted();
-        }
-        else if (message.Content.IsNewerThan(Topology))
-        {
-            Context.Parent.Tell(new TopologyKnown(message.Content));
-        }
-    }
 
     private void OnTopologyRequest()
     {
@@ -303,21 +333,6 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     {
         Store(message.Content);
         Sender.Tell(new TopologyStored(Topology!.RequiredLevel, Topology.Nodes.Length), Self);
-    }
-
-    /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
-    private void Store(TopologyContent content)
-    {
-        try
-        {
-            _bootstrap.Keep(content);
-            _unstored = null;
-        }
-        catch (StorageFailedException e) when (e.IsTransient)
-        {
-            if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {Cause}", e.Message);
-            _unstored = content;
-        }
     }
 
     /// <summary>The meta shard's leader resolves name conflicts, by whether the current holder is reachable.</summary>
@@ -377,43 +392,14 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         else _log.Error("the cluster rejected this node's announcement: {Cause}", message.Text);
     }
 
-    // Akka membership
-
     private void FollowJoinRule(long now)
     {
         // A member that leaves is not Up any more, and would join again.
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null) return;
         AnnounceIfMoved(now);
-        var topology = Topology!;
-        var joined = JoinedNodes(out _);
-        if (_join.MetaSuccessors(topology, joined.IsEmpty && _node.LeadsMeta, now) is { IsEmpty: false } members)
-            _node.MetaShard?.Tell(new OfferLeadership(members), Self);
-        var cluster = AkkaCluster.Get(Context.System);
-        var decision = _join.Decide(topology, joined, cluster.SelfMember.Status == MemberStatus.Joining, now);
-        if (decision.Step != JoinStep.Rebuild && now - _joinedAt < RejoinMicros) return;
-        switch (decision.Step)
-        {
-            case JoinStep.Join:
-                _joinedAt = now;
-                _log.Info("joining the Akka cluster at {Address}", decision.Address);
-                cluster.JoinSeedNodes([Address.Parse(decision.Address)]);
-                break;
-            case JoinStep.Form:
-                _joinedAt = now;
-                _log.Info("forming the Akka cluster");
-                cluster.JoinSeedNodes([cluster.SelfAddress]);
-                break;
-            case JoinStep.AskForGrants:
-                _join.OnAnswer(_settings.Self.Id, _join.OnRequest(_settings.Self.Id, "", now), now);
-                foreach (string remote in decision.Ask) At(remote).Tell(new GrantRequest(_settings.Self.Id, _settings.ProcessId), Self);
-                break;
-            case JoinStep.Rebuild:
-                End();
-                _node.Host.RebuildNeeded("the other nodes are in an Akka cluster that does not include this node");
-                break;
-            case JoinStep.Wait:
-                break;
-        }
+        if (_membership.Follow(Topology!, now, At)) return;
+        End();
+        _node.Host.RebuildNeeded("the other nodes are in an Akka cluster that does not include this node");
     }
 
     /// <summary>Announces this node if its name or addresses differ from the topology.</summary>
@@ -431,44 +417,12 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
     {
         if (_phase != Phase.Settled || Topology!.Find(message.Candidate) is null) return;
         long now = Now;
-        JoinedNodes(out string formed);
+        _membership.JoinedNodes(Topology, out string formed);
         if (formed.Length == 0) formed = _join.FormedElsewhere(Topology, now);
         Sender.Tell(new GrantAnswer(_settings.Self.Id, _join.OnRequest(message.Candidate, formed, now), formed), Self);
     }
 
-    private void OnGrantAnswer(GrantAnswer message)
-    {
-        if (_phase == Phase.Settled) _join.OnAnswer(message.Node, message.Granted, Now);
-    }
-
-    /// <summary>Nodes of the topology that are members of the Akka cluster that this one is in; empty if it is in none.</summary>
-    private ImmutableArray<Guid> JoinedNodes(out string formed)
-    {
-        formed = "";
-        if (_phase != Phase.Settled) return [];
-        var cluster = AkkaCluster.Get(Context.System);
-        if (!cluster.IsUp) return [];
-        formed = _settings.Self.Remote;
-        var joined = ImmutableArray.CreateBuilder<Guid>();
-        foreach (var member in cluster.State.Members)
-        {
-            string remote = member.Address.ToString();
-            foreach (var node in Topology!.Nodes)
-                if (node.Remote == remote) joined.Add(node.Id);
-        }
-
-        if (!joined.Contains(_settings.Self.Id)) joined.Add(_settings.Self.Id);
-        return joined.ToImmutable();
-    }
-
     private ActorSelection At(string remote) => Context.ActorSelection($"{_node.InOwnScheme(remote)}/user/node/{Name}");
-
-    private void Report(string waiting)
-    {
-        if (_waiting == waiting) return;
-        _waiting = waiting;
-        _node.Host.Waiting(waiting);
-    }
 
     private void Refuse(string line)
     {
@@ -477,10 +431,149 @@ public sealed partial class DiscoveryActor : UntypedActor, IWithTimers
         _node.Host.Refused(line);
     }
 
-    private void End()
+    /// <summary>
+    /// Nodes pass on addresses that no topology lists, so one correct seed node is enough. A second-hand address is only probed: links use
+    /// only the address that a node reports itself.
+    /// </summary>
+    private void FollowAddress(ContactInfo info, long now)
     {
-        _ended = true;
-        Timers.CancelAll();
+        if (Topology is not { } topology || info.Lineage is null) return;
+        if (topology.Find(info.Node.Id) is { } listed && _node.Addresses.Heard(listed, info.Node.Remote, now))
+        {
+            _log.Info("{Node} is now at {Address}", listed.Name, info.Node.Remote);
+            // A topology actor that starts later reads the addresses by itself.
+            Context.ActorSelection($"/user/node/{TopologyActor.Name}").Tell(AddressesChanged.Instance, Self);
+        }
+
+        if (info.IsAnswer) return;
+        var moved = topology.Nodes.Where(node => node.Id != info.Node.Id && _node.Addresses.RemoteOf(node) != node.Remote);
+        if (moved.Select(_node.Addresses.RemoteOf).ToImmutableArray() is { IsEmpty: false } remotes)
+            Sender.Tell(new NodesMoved(remotes), Self);
+    }
+
+    /// <summary>
+    /// M3 needs the founders to see each other, even if each knows only this node. Only a fellow founder introduces them, because they
+    /// need its confirmation. A node that knows of a cluster names a member instead.
+    /// </summary>
+    private void IntroduceFounders(ContactInfo info, long now)
+    {
+        if (Topology is not null || info.IsAnswer || info.Lineage is not null) return;
+        if (_bootstrap.KnownMember is { } member)
+        {
+            Sender.Tell(new NodesMoved([member.Node.Remote]), Self);
+            return;
+        }
+
+        if (info.Expect == 0 || info.Expect != _settings.Expect) return;
+        var others = _contacts.Values
+            .Where(other => now - other.At <= BootstrapCore.SeenMicros && other.Info.Lineage is null && other.Info.Expect == info.Expect)
+            .Where(other => other.Info.Node.Id != info.Node.Id && !info.Sees.Contains(other.Info.Node.Id));
+        if (others.Select(other => other.Info.Node.Remote).ToImmutableArray() is { IsEmpty: false } remotes)
+            Sender.Tell(new NodesMoved(remotes), Self);
+    }
+
+    private void OnNodesMoved(NodesMoved message)
+    {
+        if (_ended) return;
+        foreach (string remote in message.Remotes.Take(Topology?.Nodes.Length ?? Math.Max(1, _settings.Expect)).Except(ContactPoints()))
+            if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
+    }
+
+    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
+    private TimeSpan IdentityWait => _settings.IdentityWait
+        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
+
+    private bool HasAskedEnough(TimeSpan waited) => (AllHaveReplied() || waited >= IdentityWait)
+        && (Topology is not null || _contacts.Values.Any(contact => contact.Info.Lineage is not null)
+            || waited >= _settings.ListenWait(NodeExtension.Get(Context.System).WasDialled, hasContact: _contacts.Count > 0));
+
+    /// <summary>A member that has really moved announces itself again once its old address has stayed silent.</summary>
+    private bool MayBeCopy(NodeEntry announced) => Topology!.Find(announced.Id) is { } listed
+        && announced.Remote != (listed.Id == _settings.Self.Id ? _settings.Self.Remote : _node.Addresses.RemoteOf(listed));
+
+    private string? LevelConflict(int required) => _settings.Levels.RefusalOfOlder("this node", required)
+        ?? (Topology is null && _settings.ReadDatabases is not null && required < FeatureLevels.ClusterState
+            ? AdminRules.ReadersNeedLevel
+            : null);
+
+    private void OnSameIdentity(ContactInfo info)
+    {
+        if (info.ProcessId == _settings.ProcessId || !HasPrecedence(info)) return;
+        Refuse($"node {info.Node.Id} already runs at {info.Node.Remote} (name {info.Node.Name}): this data folder is a copy of its folder. "
+            + "A new node must start with an empty folder");
+    }
+
+    /// <summary>Handles a node of another lineage. Only its existence is acted on.</summary>
+    private void OnForeignNode(ContactInfo info, ClusterLineage theirs, LineageRelation kinship, long now)
+    {
+        var own = Topology!.Lineage;
+        switch (kinship)
+        {
+            case LineageRelation.OtherCluster:
+                string line = $"this node's data folder belongs to cluster {own.ClusterId}, "
+                    + $"but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
+                if (Topology.Nodes.Length == 1)
+                    line += $". To join that cluster, move this folder away, and start with {info.Node.Remote} as a seed node";
+                if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
+                else _conflicts.Add(line);
+                break;
+            case LineageRelation.Superseded:
+                RememberGivenUp(theirs);
+                Refuse(BootstrapState.GivenUpText(own, theirs, _settings.DataFolder));
+                break;
+            default:
+                _conflicts.OfRecovery(info.Node, own, theirs, kinship);
+                break;
+        }
+    }
+
+    /// <summary>The node must stop even if its disk takes nothing at all.</summary>
+    private void RememberGivenUp(ClusterLineage newer)
+    {
+        try
+        {
+            _bootstrap.GivenUpBy(newer);
+        }
+        catch (StorageException e)
+        {
+            _log.Error("this node cannot record that it was given up: {Cause}", e.Message);
+        }
+    }
+
+    private void OnUnproven(UnauthenticatedMessage message)
+    {
+        Sender.Tell(new SecretRefused(message.Problem), Self);
+        LogSecretConflict(message.Problem, ownIsSender: false);
+    }
+
+    private void OnSecretRefused(SecretRefused message) => LogSecretConflict(message.Problem, ownIsSender: true);
+
+    /// <summary>Both sides detect the mismatch, possibly twice. Each logs it once.</summary>
+    private void LogSecretConflict(SecretProblem problem, bool ownIsSender)
+    {
+        var other = Sender.Path.Address;
+        // While its other messages pass, this one was damaged on the line. After a change of secrets none passes, and they keep coming.
+        if (_contacts.Values.Any(contact => contact.Info.Node.Remote == other.ToString() && Now - contact.At < 2 * SettledProbeEveryMicros))
+            return;
+        _conflicts.OfSecrets(other, problem, ownIsSender);
+    }
+
+    /// <summary>
+    /// Whether the other process wins a conflict. An established node beats a starting one. Otherwise the earlier start wins.
+    /// </summary>
+    private bool HasPrecedence(ContactInfo other) => (other.Established, _phase == Phase.Settled) switch
+    {
+        (true, false) => true,
+        (false, true) => false,
+        _ => (other.StartedAt, other.ProcessId).CompareTo((_settings.StartedAt, _settings.ProcessId)) < 0,
+    };
+
+    private bool SeesMajority(long now)
+    {
+        int seen = 1;
+        foreach (var node in Topology!.Nodes)
+            if (_contacts.TryGetValue(node.Id, out var contact) && now - contact.At <= BootstrapCore.SeenMicros) seen++;
+        return seen > 1 && seen * 2 > Topology.Nodes.Length;
     }
 
     private enum Phase

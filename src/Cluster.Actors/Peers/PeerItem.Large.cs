@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Batches;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Peers;
@@ -19,14 +20,14 @@ internal static partial class PeerItem
                 WriteFields(request, to);
                 tail = request.Batch.ArgumentBytes;
                 int commands = request.Batch.EncodedCommandsBytes - tail;
-                request.Batch.WriteCommandsHead(to.GetSpan(commands)[..commands]);
+                request.Batch.Codec.WriteCommandsHead(to.GetSpan(commands)[..commands]);
                 to.Advance(commands);
                 return PeerItemKind.ForwardRequest;
             case ForwardReply { Batch: { } batch } reply:
                 WriteFields(reply, to);
-                int replies = CommandBatch.RepliesHeadBytes(batch.Count);
+                int replies = BatchCodec.RepliesHeadBytes(batch.Count);
                 tail = batch.EncodedRepliesBytes - replies;
-                batch.WriteRepliesHead(to.GetSpan(replies)[..replies]);
+                batch.Codec.WriteRepliesHead(to.GetSpan(replies)[..replies]);
                 to.Advance(replies);
                 return PeerItemKind.ForwardReply;
             case ArgumentsAhead { Batch: { } large } ahead:
@@ -44,13 +45,13 @@ internal static partial class PeerItem
         switch (message)
         {
             case ForwardRequest request:
-                request.Batch.CopyArguments(offset, to);
+                request.Batch.Codec.CopyArguments(offset, to);
                 break;
             case ForwardReply reply:
-                reply.Batch!.CopyReplyBytes(offset, to);
+                reply.Batch!.Codec.CopyReplyBytes(offset, to);
                 break;
             case ArgumentsAhead ahead:
-                ahead.Batch!.CopyArguments(offset, to);
+                ahead.Batch!.Codec.CopyArguments(offset, to);
                 ahead.NoteSent(offset + to.Length);
                 break;
         }

@@ -123,7 +123,7 @@ internal static partial class PeerItem
                 return request.WithoutArguments ? PeerItemKind.ForwardRequestWithoutArguments : PeerItemKind.ForwardRequest;
             case ArgumentsAhead ahead:
                 Write(ahead.Stamp, to);
-                to.Raw(ahead.Batch is { } large ? large.Arguments.Span : ahead.Bytes.Span);
+                to.Raw(ahead.Batch is { } large ? large.Arguments.Bytes.Written : ahead.Bytes.Span);
                 return PeerItemKind.ArgumentsAhead;
             case ArgumentsHeld held:
                 Write(held.Stamp, to);
@@ -388,7 +388,7 @@ internal static partial class PeerItem
     {
         WriteFields(request, to);
         int bytes = BytesOf(request);
-        if (request.WithoutArguments) request.Batch.WriteCommandsHead(to.GetSpan(bytes)[..bytes]);
+        if (request.WithoutArguments) request.Batch.Codec.WriteCommandsHead(to.GetSpan(bytes)[..bytes]);
         else request.Batch.WriteCommands(to.GetSpan(bytes)[..bytes]);
         to.Advance(bytes);
     }
@@ -401,8 +401,8 @@ internal static partial class PeerItem
         var batch = CommandBatch.Rent();
         try
         {
-            if (withoutArguments) batch.TakeHead(from.Raw(from.Remaining).Span);
-            else batch.TakeCommands(from.Raw(from.Remaining));
+            if (withoutArguments) batch.Codec.TakeHead(from.Raw(from.Remaining).Span);
+            else batch.Codec.TakeCommands(from.Raw(from.Remaining));
             return new ForwardRequest(stream, number, term, batch, withoutArguments);
         }
         catch (CommandFormatException damaged)

@@ -2,10 +2,15 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Host.Parking;
+using Cluster.Shards.PubSub;
+using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 
 namespace Cluster.Actors.Peers;
 
@@ -13,6 +18,7 @@ namespace Cluster.Actors.Peers;
 /// One stream of multi-shard messages in each direction between two nodes. Delivery is at most once, and ordered while the link is up.
 /// Nothing is persisted.
 /// Connecting: handles hellos and drops outgoing messages, until the peer's hello arrives or the peer accepts ours.
+/// Either end may start the handshake. With a shared secret both authenticate first (see <see cref="LinkTranscript"/>).
 /// Connected: returns to Connecting after nine missed heartbeats, a rejection or an address change. A new peer process reconnects.
 /// Invariants:
 /// P1 A message is released exactly once: when it is encoded or dropped.
@@ -23,8 +29,11 @@ namespace Cluster.Actors.Peers;
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
-public sealed partial class PeerLink : UntypedActor, IWithTimers
+public sealed class PeerLink : UntypedActor, IWithTimers
 {
+    /// <summary>The maximum number of open challenges. An attacker can evict the peer's, which only makes the peer retry.</summary>
+    private const int ChallengesMax = 8;
+
     /// <summary>
     /// The longest retry interval for an unreachable peer. An attempt costs one packet, and recovery should be noticed quickly.
     /// </summary>
@@ -32,12 +41,10 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
 
     private readonly PeerSettings _settings;
     private readonly NodePeers _peers;
-    private readonly NodeClocks _clocks;
     private readonly LinkPort _port;
     private readonly LinkStatus _status;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private PeerAddress _address;
-    private IActorRef? _remote;
     private long _remoteProcess;
     private long _attempt;
     private readonly BackOff _backOff = new();
@@ -47,19 +54,138 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     private bool _broken;
 
     private bool _closed;
-
     private string _refusal = "";
+
+    private void Connect(IActorRef remote, long process, FrameSeal? seal)
+    {
+        _seals.Take(seal);
+        _backOff.Cancel();
+        _refusal = "";
+        // Repeated hellos are no sign of life: a peer that hears nothing of this node sends them too, and confirms no frame.
+        if (remote.Equals(_sender.Remote) && process == _remoteProcess) return;
+
+        _heardAt = Environment.TickCount64;
+        if (_sender.Remote is not null && process != _remoteProcess)
+        {
+            _status.NoteLost();
+            Context.System.EventStream.Publish(new PeerLost(_address.Node, "its process has restarted"));
+        }
+
+        _status.NoteOpened();
+        _sender.Remote = remote;
+        _remoteProcess = process;
+        _closed = _broken = false;
+        _status.Process = _remoteProcess;
+        Timers.Cancel("hello");
+        _sender.Open();
+        _pair.Reset(_peers.Parked.Now);
+        ReachBroker();
+        _log.Info("linked with {Node} ({Address})", _address.Name, _address.Remote);
+        Context.System.EventStream.Publish(new PeerUp(_address.Node, process));
+        _sender.SendFrame();
+    }
+
+    private void Lose(string reason)
+    {
+        _backOff.Cancel();
+        if (_sender.Remote is not null)
+        {
+            _log.Info("lost {Node} ({Address}): {Cause}", _address.Name, _address.Remote, reason);
+            _sender.Remote = null;
+            _seals.Drop();
+            _status.NoteLost();
+            _sender.DropUnsent();
+            _sender.Broker.Lost();
+            Context.System.EventStream.Publish(new PeerLost(_address.Node, reason));
+        }
+
+        SayHello();
+    }
+
+    /// <summary>Much faster than a timeout: the operating system closes a dead process's connections immediately.</summary>
+    private void OnDisassociated(DisassociatedEvent end)
+    {
+        if (_sender.Remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
+        _closed = _broken = true;
+        _status.Process = 0;
+        _status.Requests.Lost();
+        _sender.Broker.Lost();
+        Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));
+        // If only the connection broke, sending reopens it.
+        _sender.SendFrame();
+    }
+
+    private void OnHeartbeatTick()
+    {
+        CheckParked(PatienceMicros);
+        _sender.Broker.Tick();
+        _status.Requests.Tick();
+        if (_sender.Remote is null) return;
+        if (!_broken && Environment.TickCount64 - _heardAt > _settings.HeartbeatInterval.TotalMilliseconds * 3)
+        {
+            _broken = true;
+            _sender.Broker.Lost();
+            Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: false));
+        }
+
+        bool speaks = _pair.Speaks;
+        if (speaks) _sender.AppendHeartbeat(_pair.Write(_settings.ProcessId, _peers.Parked.Now));
+        if (Environment.TickCount64 - _heardAt > _settings.SilenceMax.TotalMilliseconds) Lose("silence");
+        else if (speaks) _sender.SendFrame();
+        else if (_sender.IsQuiet) _sender.SendFrame();
+        else _sender.IsQuiet = true;
+    }
+
+    private readonly Queue<(IActorRef Asker, long Attempt, LinkTranscript Transcript)> _challenged = [];
+    private bool _awaitsAnswer;
+    private Guid _nonce;
+    private LinkTranscript? _asking;
+
+    private void SayHello()
+    {
+        if (_sender.Remote is not null) return;
+        _attempt++;
+        _awaitsAnswer = false;
+        _asking = null;
+        _nonce = _settings.Secrets.AreNeeded ? LinkTranscript.NewNonce() : Guid.Empty;
+        var hello = new Hello(
+            PeerProtocolVersion.Current, _settings.Lineage.ClusterId, _settings.Lineage.Generation, _settings.Node, _settings.NodeName,
+            _settings.ProcessId, _address.Node, _attempt, _settings.ShardCount, _settings.Lineage.Recovery, _nonce, _settings.Levels,
+            _settings.RequiredLevel());
+        Context.ActorSelection($"{_address.Remote}/user/node/{PeerGate.Name}").Tell(hello, Self);
+        var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
+        if (_refusal.Length == 0 && wait > UnreachableRetryMax) wait = UnreachableRetryMax;
+        Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
+    }
+
+    private readonly ItemReassembler _gathered = new();
+    private readonly LinkSeals _seals = new();
+    private readonly LinkClocks _readings;
+    private readonly LinkSender _sender;
+
+    private bool _hasBroker;
+    private readonly List<VouchChange> _vouched = [];
+    private readonly List<int> _doubtful = [];
+    private NodePair _pair = null!;
+
+    private void NotePeerLevels(FeatureRange? levels)
+    {
+        _readings.Begin(levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords);
+        _port.CarriesRepairs = levels?.Highest >= FeatureLevels.PeerRequests && _settings.Levels.Highest >= FeatureLevels.PeerRequests;
+        _sender.Window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Highest >= FeatureLevels.PeerRequests);
+        _status.Requests.IsOlder = Math.Min(levels?.Highest ?? 0, _settings.Levels.Highest) < FeatureLevels.PeerRequests;
+        _hasBroker = levels?.Highest >= FeatureLevels.Collections && _settings.Levels.Highest >= FeatureLevels.Collections;
+    }
 
     public PeerLink(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks)
     {
         _settings = settings;
         _address = address;
         _peers = peers;
-        _clocks = clocks;
         _port = new LinkPort(Self, settings.WaitingBytesMax);
         _status = peers.Links.Of(address.Node);
-        _window = new LinkWindow(settings, isConfirmedPromptly: false);
-        _out = new WireWriter(settings.FrameBytesTarget * 2);
+        _readings = new LinkClocks(clocks, settings, _status, () => _address.Name, _log);
+        _sender = new LinkSender(settings, _port, _status, peers.Parked, clocks.Hybrid, _readings, _seals, Self);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -71,7 +197,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Wake: Pump(); break;
+            case Wake: _sender.Pump(); break;
             case PeerFrame frame: OnFrame(frame); break;
             case HeartbeatTick: OnHeartbeatTick(); break;
             case HelloTick: SayHello(); break;
@@ -92,7 +218,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         _peers.Open(_address.Node, _port);
         _status.Attach(_port);
         OpenPair();
-        _peerBroker = _peers.Broker.Attach(_address.Node, _port.Wake);
+        _sender.Broker = _peers.Broker.Attach(_address.Node, _port.Wake);
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         Timers.StartPeriodicTimer("heartbeat", HeartbeatTick.Instance, _settings.HeartbeatInterval);
         SayHello();
@@ -104,17 +230,16 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         // In this order: a shard that parked after the check would never be woken.
         _pair.Close();
         CheckParked(patienceMicros: -1);
-        _peerBroker.Lost();
+        _sender.Broker.Lost();
         _status.Attach(null);
-        if (_remote is not null)
+        if (_sender.Remote is not null)
         {
             _status.NoteLost();
             Context.System.EventStream.Publish(new PeerLost(_address.Node, "the link was stopped"));
         }
 
-        _large.DropAll(_port);
-        DropSeals();
-        _out.Dispose();
+        _sender.Dispose();
+        _seals.Drop();
     }
 
     private void OnMoved(PeerAddress address)
@@ -125,7 +250,7 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         {
             Lose($"it moved to {address.Remote}");
         }
-        else if (_remote is null && _refusal.Length > 0)
+        else if (_sender.Remote is null && _refusal.Length > 0)
         {
             // The topology changed, which may have removed the reason for the rejection.
             _backOff.Cancel();
@@ -133,83 +258,234 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
         }
     }
 
-    private void Connect(IActorRef remote, long process, FrameSeal? seal)
+    /// <summary>
+    /// Each hello voids the one before, and on a slow line the next leaves before the answer is here.
+    /// Any answer shows that the peer is reachable, so one attempt then gets the time that it needs.
+    /// </summary>
+    private void AwaitHandshake(long answeredAttempt)
     {
-        TakeSeal(seal);
-        _backOff.Cancel();
-        _refusal = "";
-        // Repeated hellos are no sign of life: a peer that hears nothing of this node sends them too, and confirms no frame.
-        if (remote.Equals(_remote) && process == _remoteProcess) return;
+        if (_sender.Remote is not null || _awaitsAnswer || _refusal.Length > 0) return;
+        if (answeredAttempt != _attempt) SayHello();
+        _awaitsAnswer = true;
+        Timers.StartSingleTimer("hello", HelloTick.Instance, _settings.SilenceMax);
+    }
 
+    private void OnHello(Hello hello)
+    {
+        NotePeerLevels(hello.Levels);
+        if (!_settings.Secrets.AreNeeded)
+        {
+            // Reply first: frames that overtook the reply would be dropped as coming from an unknown sender.
+            Sender.Tell(new HelloAccepted(_settings.Node, _settings.ProcessId, hello.Attempt, Levels: _settings.Levels), Self);
+            Connect(Sender, hello.ProcessId, seal: null);
+            return;
+        }
+
+        var transcript = new LinkTranscript(
+            PeerProtocolVersion.Current, _settings.Lineage, hello.FromNode, hello.ProcessId, hello.Nonce, _settings.Node,
+            _settings.ProcessId, LinkTranscript.NewNonce());
+        if (_challenged.Count == ChallengesMax) _challenged.Dequeue();
+        _challenged.Enqueue((Sender, hello.Attempt, transcript));
+        Sender.Tell(new HelloChallenge(_settings.ProcessId, hello.Attempt, transcript.AnswererNonce), Self);
+    }
+
+    private void OnChallenge(HelloChallenge message)
+    {
+        AwaitHandshake(message.Attempt);
+        if (message.Attempt != _attempt || _nonce == Guid.Empty || !_settings.Secrets.AreNeeded) return;
+        _asking = new LinkTranscript(
+            PeerProtocolVersion.Current, _settings.Lineage, _settings.Node, _settings.ProcessId, _nonce, _address.Node, message.ProcessId,
+            message.Nonce);
+        Sender.Tell(new HelloProof(message.Attempt, Convert.ToHexString(_settings.Secrets.Prove(_asking.For(Purpose.AskerProof)))), Self);
+    }
+
+    private void OnProof(HelloProof message)
+    {
+        for (int i = _challenged.Count; i > 0; i--)
+        {
+            var challenged = _challenged.Dequeue();
+            if (challenged.Attempt != message.Attempt || !challenged.Asker.Equals(Sender))
+            {
+                _challenged.Enqueue(challenged);
+                continue;
+            }
+
+            var transcript = challenged.Transcript;
+            if (ProvenBy(transcript.For(Purpose.AskerProof), message.Proof) is not { } secret)
+            {
+                Sender.Tell(new HelloRefused(HelloRefusal.Secret,
+                    $"{_settings.NodeName} has a different shared secret: set the same cluster.secret on both", message.Attempt), Self);
+                return;
+            }
+
+            Sender.Tell(new HelloAccepted(_settings.Node, _settings.ProcessId, message.Attempt,
+                Convert.ToHexString(SharedSecrets.Prove(secret, transcript.For(Purpose.AnswererProof))), _settings.Levels), Self);
+            Connect(Sender, transcript.AskerProcess, new FrameSeal(secret, transcript, isAsker: false));
+            return;
+        }
+    }
+
+    private void OnAccepted(HelloAccepted message)
+    {
+        AwaitHandshake(message.Attempt);
+        if (message.Attempt != _attempt) return;
+        NotePeerLevels(message.Levels);
+        if ((message.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(_address.Name, _settings.RequiredLevel()) is { } tooOld)
+        {
+            if (_refusal != tooOld) _log.Error("no link with {Node} ({Address}): {Cause}", _address.Name, _address.Remote, tooOld);
+            _refusal = tooOld;
+            return;
+        }
+
+        if (!_settings.Secrets.AreNeeded)
+        {
+            Connect(Sender, message.ProcessId, seal: null);
+        }
+        else if (_asking is { } transcript && ProvenBy(transcript.For(Purpose.AnswererProof), message.Proof) is { } secret)
+        {
+            _asking = null;
+            Connect(Sender, transcript.AnswererProcess, new FrameSeal(secret, transcript, isAsker: true));
+        }
+    }
+
+    private void OnRefused(HelloRefused message)
+    {
+        if (message.Attempt != _attempt || _sender.Remote is not null) return;
+        if (message.Reason == HelloRefusal.Unknown) return;
+        if (_refusal != message.Text)
+            _log.Error("{Node} ({Address}) rejected the link: {Cause}", _address.Name, _address.Remote, message.Text);
+        _refusal = message.Text;
+    }
+
+    private byte[]? ProvenBy(byte[] transcript, string proof)
+    {
+        Span<byte> bytes = stackalloc byte[SharedSecrets.ProofBytes];
+        bytes.Clear();
+        // A malformed proof counts as a wrong one.
+        if (proof.Length == 2 * SharedSecrets.ProofBytes) Convert.FromHexString(proof, bytes, out _, out _);
+        return _settings.Secrets.Verify(transcript, bytes);
+    }
+
+    private void OnFrame(PeerFrame frame)
+    {
+        // Drop frames from an abandoned link or an earlier process of the peer.
+        if (_sender.Remote is null || !Sender.Equals(_sender.Remote)) return;
+        int length = _seals.Unseal(frame);
+        if (length == 0) return;
         _heardAt = Environment.TickCount64;
-        if (_remote is not null && process != _remoteProcess)
+        if (_broken)
         {
-            _status.NoteLost();
-            Context.System.EventStream.Publish(new PeerLost(_address.Node, "its process has restarted"));
+            _closed = _broken = false;
+            _status.Process = _remoteProcess;
+            ReachBroker();
+            Context.System.EventStream.Publish(new PeerUp(_address.Node, _remoteProcess));
         }
 
-        _status.NoteOpened();
-        _remote = remote;
-        _remoteProcess = process;
-        _closed = _broken = false;
-        _status.Process = _remoteProcess;
-        Timers.Cancel("hello");
-        OpenStream();
-        ReachBroker();
-        _log.Info("linked with {Node} ({Address})", _address.Name, _address.Remote);
-        Context.System.EventStream.Publish(new PeerUp(_address.Node, process));
-        SendFrame();
-    }
-
-    private void Lose(string reason)
-    {
-        _backOff.Cancel();
-        if (_remote is not null)
+        var reader = new WireReader(frame.Bytes.AsMemory(0, length));
+        try
         {
-            _log.Info("lost {Node} ({Address}): {Cause}", _address.Name, _address.Remote, reason);
-            _remote = null;
-            DropSeals();
-            _status.NoteLost();
-            DropUnsent();
-            _peerBroker.Lost();
-            Context.System.EventStream.Publish(new PeerLost(_address.Node, reason));
+            var header = PeerFrameHeader.Read(ref reader);
+            _readings.OnHeader(header);
+            _status.Received(frame.Bytes.Length, _peers.Parked.Now);
+            if (_sender.Received != (header.Stream, header.SentBytes - frame.Bytes.Length)) _gathered.Clear();
+            _sender.Received = (header.Stream, header.SentBytes);
+            for (int i = 0; i < header.Items; i++) OnItem(ref reader);
+            reader.End();
+            _sender.Confirmed(header.EchoStream, header.EchoBytes);
+        }
+        catch (WireFormatException damaged)
+        {
+            _log.Error("dropped the rest of a frame from {Node}: {Cause}", _address.Name, damaged.Message);
         }
 
-        SayHello();
+        // Confirm without waiting for the heartbeat when the peer may be filling its window.
+        _sender.UnconfirmedBytes += frame.Bytes.Length;
+        if (!_port.IsWakePending) _sender.Pump();
+        if (_sender.UnconfirmedBytes >= LinkWindow.ConfirmBytes || _readings.IsAskedForReading) _sender.SendFrame();
     }
 
-    /// <summary>Much faster than a timeout: the operating system closes a dead process's connections immediately.</summary>
-    private void OnDisassociated(DisassociatedEvent end)
+    private void OnItem(ref WireReader reader)
     {
-        if (_remote is null || _closed || !end.RemoteAddress.Equals(_address.Remote)) return;
-        _closed = _broken = true;
-        _status.Process = 0;
-        _status.Requests.Lost();
-        _peerBroker.Lost();
-        Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: true));
-        // If only the connection broke, sending reopens it.
-        SendFrame();
-    }
-
-    private void OnHeartbeatTick()
-    {
-        CheckParked(PatienceMicros);
-        _peerBroker.Tick();
-        _status.Requests.Tick();
-        if (_remote is null) return;
-        if (!_broken && Environment.TickCount64 - _heardAt > _settings.HeartbeatInterval.TotalMilliseconds * 3)
+        var kind = (PeerItemKind)reader.U8();
+        int shard = reader.I32();
+        var body = reader.Bytes();
+        if (kind == PeerItemKind.NodeHeartbeat)
         {
-            _broken = true;
-            _peerBroker.Lost();
-            Context.System.EventStream.Publish(new PeerBroken(_address.Node, Closed: false));
+            OnNodeHeartbeat(body);
+            return;
         }
 
-        bool speaks = _pair.Speaks;
-        if (speaks) AppendHeartbeat();
-        if (Environment.TickCount64 - _heardAt > _settings.SilenceMax.TotalMilliseconds) Lose("silence");
-        else if (speaks) SendFrame();
-        else if (_quietSinceTick) SendFrame();
-        else _quietSinceTick = true;
+        if (kind == PeerItemKind.ClockReading)
+        {
+            _readings.OnReading(body);
+            return;
+        }
+
+        if (kind == PeerItemKind.BrokerStream)
+        {
+            _sender.Broker.Receive(body);
+            return;
+        }
+
+        if (kind == PeerItemKind.Part)
+        {
+            if (_gathered.Add(shard, body, out kind) is { IsEmpty: false } whole) Deliver(shard, kind, whole);
+            return;
+        }
+
+        if (kind == PeerItemKind.StreamPiece) _status.Requests.Receive(StreamPiece.Read(body));
+        else Deliver(shard, kind, body);
+    }
+
+    private void Deliver(int shard, PeerItemKind kind, ReadOnlyMemory<byte> body)
+    {
+        var target = _peers.ShardActor(shard);
+        if (target is null) return;
+        // A status report needs no action from the shard, so it stays parked.
+        if (kind != PeerItemKind.ReplicaStatus) _peers.Parked.Disturb(shard);
+        target.Tell(new ShardInbound(_address.Node, PeerItem.Read(kind, body)), Self);
+    }
+
+    private void ReachBroker()
+    {
+        _status.Requests.Reached(piece => _port.Put(0, piece));
+        if (_hasBroker) _sender.Broker.Reached();
+        else _sender.Broker.Lost();
+    }
+
+    /// <summary>Shards unpark after this long without a valid heartbeat, which is before their election timers expire.</summary>
+    private long PatienceMicros => (long)(_settings.HeartbeatInterval * 2).TotalMicroseconds;
+
+    private void OpenPair()
+    {
+        var self = Self;
+        _pair = _peers.Parked.Open(_address.Node, () => self.Tell(ParkingNews.Instance, ActorRefs.NoSender));
+    }
+
+    private void OnParkingNews()
+    {
+        if (_sender.Remote is null) return;
+        _sender.AppendHeartbeat(_pair.Write(_settings.ProcessId, _peers.Parked.Now));
+        _sender.SendFrame();
+    }
+
+    private void OnNodeHeartbeat(ReadOnlyMemory<byte> body)
+    {
+        var heartbeat = NodeHeartbeat.Read(body);
+        // Ignore a heartbeat from a process other than the linked one.
+        if (heartbeat.Process != _remoteProcess) return;
+        long now = _peers.Parked.Now;
+        _vouched.Clear();
+        if (!_pair.Take(heartbeat, now, _vouched)) return;
+        foreach (var (shard, term) in _vouched) _peers.ShardActor(shard)?.Tell(new ShardVouched(_address.Node, term, now), Self);
+    }
+
+    /// <summary>Once per interval, and when the link is lost.</summary>
+    private void CheckParked(long patienceMicros)
+    {
+        _doubtful.Clear();
+        _pair.Doubtful(_peers.Parked.Now, patienceMicros, _doubtful);
+        foreach (int shard in _doubtful) _peers.ShardActor(shard)?.Tell(ShardDoubted.Instance, Self);
     }
 
     /// <summary>The port's queue is no longer empty.</summary>
@@ -226,5 +502,11 @@ public sealed partial class PeerLink : UntypedActor, IWithTimers
     private sealed class HelloTick
     {
         public static readonly HelloTick Instance = new();
+    }
+
+    /// <summary>More shards are parked than the peer knows.</summary>
+    private sealed class ParkingNews
+    {
+        public static readonly ParkingNews Instance = new();
     }
 }

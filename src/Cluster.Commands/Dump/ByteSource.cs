@@ -1,3 +1,5 @@
+using Cluster.Commands.Protocol;
+
 namespace Cluster.Commands.Dump;
 
 /// <summary>
@@ -12,6 +14,7 @@ internal sealed class ByteSource(Stream stream)
     private int _at, _end;
     private long _dropped;
     private Task<int>? _reading;
+    private RespReplyReader? _replies;
 
     /// <summary>While a checksum is computed: how much of the buffer it includes.</summary>
     private int? _summed;
@@ -59,6 +62,19 @@ internal sealed class ByteSource(Stream stream)
         }
 
         return Take(end + 1)[..end].TrimEnd((byte)'\r');
+    }
+
+    /// <exception cref="IOException">The input is not a reply in RESP2.</exception>
+    public RespReply Reply()
+    {
+        for (_replies ??= new RespReplyReader(); ;)
+        {
+            if (_at == _end && !TryFill()) throw Ended();
+            ReadOnlySpan<byte> unread = _buffer.AsSpan(_at.._end);
+            var reply = _replies.Take(ref unread);
+            _at = _end - unread.Length;
+            if (reply is not null) return reply;
+        }
     }
 
     /// <summary>Whether a byte, or the end, arrives within that time.</summary>

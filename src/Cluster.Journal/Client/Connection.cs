@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -113,20 +112,19 @@ internal sealed class Connection : IDisposable
 
     private async Task ReadAsync(Stream stream)
     {
-        var reader = PipeReader.Create(stream, new(bufferSize: 32 << 10, leaveOpen: true));
+        var (replies, buffer) = (new RespReplyReader(), new byte[32 << 10]);
         try
         {
-            while (await reader.ReadAsync(_closing.Token) is { IsCompleted: false, Buffer: var input })
+            while (await stream.ReadAsync(buffer, _closing.Token) is > 0 and var length)
             {
-                while (Reply.TryTake(ref input, out var reply))
+                for (ReadOnlySpan<byte> input = buffer.AsSpan(0, length); replies.Take(ref input) is { } taken;)
                 {
+                    var reply = Reply.Of(taken);
                     // The end of the connection empties the queue too, and a reply must not reach a later command then.
                     if (!_sent.TryDequeue(out var call)) throw new IOException(reply.Error ?? "a reply came without a command");
                     if (Volatile.Read(ref _failure) is { } failure) call.Fail(failure);
                     else call.SetResult(reply);
                 }
-
-                reader.AdvanceTo(input.Start, input.End);
             }
 
             Close(new IOException("the node has closed the connection"));
@@ -135,8 +133,6 @@ internal sealed class Connection : IDisposable
         {
             Close(failure);
         }
-
-        await reader.CompleteAsync();
     }
 
     private sealed class Call(Request request) : TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously)

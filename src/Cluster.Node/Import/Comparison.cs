@@ -57,7 +57,8 @@ internal sealed class Comparison : IDisposable
 
         if (_libraries.Count > 0 || (knowsLibraries && _options.Map.IsIdentity && _options.Map.Selection.IsAll))
             _libraries.SymmetricExceptWith(_reader.Libraries().Select(Convert.ToHexString));
-        foreach (string source in _libraries) Report($"only one side has the library {ImportException.Quote(Convert.FromHexString(source))}");
+        foreach (string source in _libraries)
+            Report($"only one side has the library {ImportException.Quote(Convert.FromHexString(source))}");
         _options.Log.Say($"compared {_compared} keys: {(_differences == 0 ? "no" : _differences)} differences"
             + (_expiring > 0 ? $"; {_expiring} more have expired, or will within a minute" : ""));
         return _differences == 0;
@@ -101,7 +102,8 @@ internal sealed class Comparison : IDisposable
         _options.Log.Show($"compared {_compared} keys");
     }
 
-    private void Report(Summary key, string difference) => Report($"database {key.Database}: {ImportException.Quote(key.Name)} {difference}");
+    private void Report(Summary key, string difference) =>
+        Report($"database {key.Database}: {ImportException.Quote(key.Name)} {difference}");
 
     private void Report(string difference)
     {

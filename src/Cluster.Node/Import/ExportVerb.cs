@@ -101,7 +101,8 @@ internal static class ExportVerb
         public override IValueSink Begin(scoped in KeyHeader key)
         {
             if (key.HasFieldTimes && version is null)
-                throw new ImportException($"{ImportException.Quote(key.Name)} has expiring fields, which Redis and Valkey store differently: "
+                throw new ImportException(
+                    $"{ImportException.Quote(key.Name)} has expiring fields, which Redis and Valkey store differently: "
                     + "choose --for redis-7.4 or --for valkey-9, or --for redis-7.0 to leave their times out");
             int database = map.Of(key.Database) ?? throw new ImportException(DatabaseMap.Homeless(key.Database));
             var type = DumpTypes.For(key.Type, key.HasFieldTimes, version ?? DumpFormat.Redis70);

@@ -48,7 +48,8 @@ public sealed record StoreAddress
     }
 
     /// <summary>Why it may not mean what its author meant, or null.</summary>
-    public string? Doubt => CurrentPlatform.HasLinuxForm && Text.StartsWith("file://", StringComparison.OrdinalIgnoreCase) && Text.Contains('#')
+    public string? Doubt =>
+        CurrentPlatform.HasLinuxForm && Text.StartsWith("file://", StringComparison.OrdinalIgnoreCase) && Text.Contains('#')
         ? $"ends at its #, so the folder is {Folder}. If the # belongs to the name, write %23 or give a plain path"
         : null;
 

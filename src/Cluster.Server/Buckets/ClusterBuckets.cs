@@ -54,7 +54,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     {
         (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
-        _open = new OpenBuckets((int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, resp.WriteTimeout);
+        _open = new OpenBuckets(
+            (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, resp.WriteTimeout);
         Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
         Expiry = new BucketExpiry(this, resp.NodeId, _stop.Token);

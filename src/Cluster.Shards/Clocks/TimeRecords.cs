@@ -37,7 +37,7 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     public long DueAt => Math.Min(RecordDueAt, SpaceDueAt);
 
     /// <summary>Also for a follower.</summary>
-    public long SpaceDueAt => _store.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
+    public long SpaceDueAt => _store.Appender.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
 
     private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
 

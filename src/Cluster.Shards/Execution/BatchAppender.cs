@@ -9,6 +9,7 @@ using Cluster.Shards.Resharding;
 using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;
@@ -18,19 +19,33 @@ namespace Cluster.Shards.Execution;
 /// Replies are written immediately, and the returned dependency says when they may be released (R7, R10).
 /// Each command is evaluated completely or not at all. GET and plain SET are not staged, which saves a copy of their values.
 /// </summary>
-internal sealed partial class BatchAppender
+internal sealed class BatchAppender
 {
+    /// <summary>
+    /// Appending and committing a page takes several times as long as changing it. That counts against the turn, but not against the
+    /// command, because a worker could not take it over.
+    /// </summary>
+    private const int StepsPerOperation = 40;
+
+    /// <summary>The limit on batches per wake-up suffices for smaller records.</summary>
+    private const int FewOperations = 64;
+
     private readonly ShardStore _store;
     private readonly HybridClock _clock;
     private readonly WritePolicy _defaultPolicy;
     private readonly MemoryGate _gate;
     private readonly StagedKeys _staged;
+
     private readonly SessionRecords _sessions;
+    private readonly CommandRuns _runs;
+    private readonly TransactionWatches _watches;
 
     // Those of the batch that is being evaluated.
     private Term _term;
+
     private WritePolicy _policy;
     private ValueFetch? _fetched;
+    private readonly WatchedKeys _watched;
 
     public BatchAppender(
         ShardStore store, HybridClock clock, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null, ShardCell? cell = null,
@@ -41,6 +56,7 @@ internal sealed partial class BatchAppender
         if (cell is not null) _staged.Accesses.Traffic = cell.Traffic;
         _watched = new WatchedKeys(store.Databases);
         _sessions = new SessionRecords(store, clock, _staged, _gate);
+        (_runs, _watches) = (new CommandRuns(this, _staged, clock), new TransactionWatches(this, store, _staged));
         Limiter = new ReplyLimiter(store, replyMemory ?? new ReplyMemory(TimeProvider.System));
         Stager = new CommandStager(_staged, Limiter, fault =>
             Logger?.Error(fault, "a command has failed and changed nothing; its key may be damaged: run `cluster verify`"))
@@ -93,7 +109,7 @@ internal sealed partial class BatchAppender
     private PagedStrings Paged => new(_store, isNewest: true, _fetched);
 
     /// <summary>Cluster time, read when a client's command first needs it. So all its keys expire at one time. 0 resets it.</summary>
-    private long CommandTime { get => field == 0 ? field = _clock.Now : field; set; }
+    public long CommandTime { get => field == 0 ? field = _clock.Now : field; private set; }
 
     /// <param name="held">Where an earlier evaluation has stopped. Of its fetched values, only those that are current are used.</param>
     /// <param name="finished">The result of the next command, if a worker has run it.</param>
@@ -102,7 +118,7 @@ internal sealed partial class BatchAppender
         CommandBatch batch, Term term, HeldBatch? held = null, LongCommand? finished = null, byte[]? impossible = null)
     {
         var (began, dependency, cold) = (held?.Next ?? 0, held?.Dependency ?? ReplyDependency.None, held?.Cold);
-        if (began == 0) batch.NoteDispatch();
+        if (began == 0) batch.Attempt.NoteDispatch();
         if (term != _term) _watched.Clear();
         (_term, _policy, _fetched, CommandTime) = (term, batch.Policy.Or(_defaultPolicy), held?.Fetch, 0);
         _sessions.Begin(term, _policy);
@@ -120,7 +136,7 @@ internal sealed partial class BatchAppender
         if (Move is { IsSealed: true })
         {
             // Only after the session has shown what an earlier attempt applied.
-            batch.MoveFrom(from);
+            batch.Replies.MoveFrom(from);
             return new(batch.Count, dependency, cold);
         }
 
@@ -130,12 +146,12 @@ internal sealed partial class BatchAppender
 
         long pauseAbove = _store.PendingBytes + batch.ArgumentBytes + BurstBytes;
         // A run that has used up the last turn would use up this one too.
-        for (int i = from, triedUntil = from == 0 ? 0 : from + RunCommandsMax; i < batch.Count; i++)
+        for (int i = from, triedUntil = from == 0 ? 0 : from + CommandRuns.CommandsMax; i < batch.Count; i++)
         {
             if (IsTurnSpent && finished?.Index != i && MustWaitForTurn(batch, i)) return new(i, dependency, cold, Need.Turn);
             if (_store.PendingBytes > pauseAbove && MustWaitForRoom(batch, i)) return new(i, dependency, cold, Need.Turn);
-            if (finished is null && i >= triedUntil && (triedUntil = EndOfRun(batch, i, out var kind)) > i + 1)
-                i = Math.Max(i, EvaluateRun(batch, kind, i, triedUntil, ref dependency) - 1);
+            if (finished is null && _fetched is null && i >= triedUntil && (triedUntil = _runs.EndOf(batch, i, out var kind)) > i + 1)
+                i = Math.Max(i, _runs.Evaluate(batch, kind, i, triedUntil, ref dependency) - 1);
 
             // Commands that the caller rejected beforehand already have a reply, as do those of a run.
             if (batch.IsAnswered(i) || !Limiter.Admits(batch, i, _fetched)) continue;
@@ -145,7 +161,7 @@ internal sealed partial class BatchAppender
             }
             catch (CommandInterruptedException)
             {
-                batch.ReplyAt(i) = default;
+                batch.Replies[i] = default;
                 int next = CommittedReader.TakeBackJoined(batch, from, i, cold);
                 var (need, wanted) = NeedOf(batch, next);
                 return new(next, dependency, cold, need, wanted);
@@ -163,6 +179,9 @@ internal sealed partial class BatchAppender
         ReadAhead.TryAdd(_store, batch, from, _clock.Now, ref wanted);
         return wanted;
     }
+
+    /// <summary>For the command that is being evaluated. The caller closes the staged keys.</summary>
+    public void OpenStaged(CommandBatch batch) => Stager.Open(KeyView.Newest, batch, CommandTime, _fetched);
 
     private static bool MustWaitForTurn(CommandBatch batch, int index) =>
         batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.IsAnswered(index);
@@ -189,7 +208,7 @@ internal sealed partial class BatchAppender
     private bool TryResume(CommandBatch batch, ref int from, ref ReplyDependency dependency, out ValueFetch? wanted)
     {
         wanted = null;
-        if (batch.MayBeAppended) Stager.Open(KeyView.Newest, batch, CommandTime, _fetched);
+        if (batch.Attempt.MayBeAppended) OpenStaged(batch);
         try
         {
             from = _sessions.Resume(batch, ref dependency);
@@ -202,7 +221,7 @@ internal sealed partial class BatchAppender
         }
         finally
         {
-            if (batch.MayBeAppended) _staged.Close();
+            if (batch.Attempt.MayBeAppended) _staged.Close();
         }
     }
 
@@ -238,14 +257,15 @@ internal sealed partial class BatchAppender
                     throw MissingHead(batch, index, lookup);
                 NoteGet(batch, index, hash, lookup);
                 return ReplyDependency.Look(lookup.PendingLsn);
-            case CommandKind.Set when batch[index].IsPlainSet && batch.RequestAt(index) is var set && IsDirect(batch[index].Database, set):
+            case CommandKind.Set when batch[index].IsPlainSet
+                && batch.Arguments.RequestAt(index) is var set && IsDirect(batch[index].Database, set):
                 return Set(batch, index, set);
             case var kind when CommandKinds.IsRequest(kind):
                 return TryFind(batch, index, out _) ? EvaluateStaged(batch, index, finished) : ReplyDependency.None;
             case CommandKind.Call or CommandKind.Transaction or CommandKind.SetMany:
-                return batch.IsTry(index) ? EvaluateTry(batch, finished) : EvaluateStaged(batch, index, finished);
+                return batch.Arguments.IsTry(index) ? EvaluateTry(batch, finished) : EvaluateStaged(batch, index, finished);
             case CommandKind.Watch:
-                return Watch(batch, index);
+                return _watches.Watch(batch, index, _term);
             case CommandKind.Scan:
                 ScanReader.Begin(_store, batch, index, cold ??= [], withPending: true, CommandTime);
                 return ReplyDependency.Look(_store.LastPendingLsn);
@@ -271,7 +291,7 @@ internal sealed partial class BatchAppender
         batch.SetOk(index);
         var result = isWhole
             ? _store.AppendFlushKeys(_term, _store.Stamp(_clock), _sessions.Write(batch, index))
-            : _store.AppendFlushDatabase(_term, _store.Stamp(_clock), _sessions.Write(batch, index), database, space!.Value);
+            : _store.Appender.AppendFlushDatabase(_term, _store.Stamp(_clock), _sessions.Write(batch, index), database, space!.Value);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         if (isWhole) _watched.AllChanged(result.Lsn);
         else _watched.Flushed(database, result.Lsn);
@@ -345,7 +365,7 @@ internal sealed partial class BatchAppender
     /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
     /// Returns false with an error if that append is rejected.
     /// </summary>
-    private bool TryFind(CommandBatch batch, int index, out KeyLookup lookup) =>
+    public bool TryFind(CommandBatch batch, int index, out KeyLookup lookup) =>
         TryFind(batch, index, _store.Databases.IdOf(batch[index].Database, batch.Key(index)), out lookup);
 
     private bool TryFind(CommandBatch batch, int index, in KeyHash id, out KeyLookup lookup)
@@ -358,11 +378,11 @@ internal sealed partial class BatchAppender
     }
 
     /// <summary>Leaves the lookup as that of a missing key. A collection's head on disk interrupts the command.</summary>
-    private bool TryAppendExpired(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name, ref KeyLookup lookup)
+    public bool TryAppendExpired(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name, ref KeyLookup lookup)
     {
         var key = _store.Databases.KeyOf(database, name);
         Span<byte> head = stackalloc byte[PageRange.HeadBytes];
-        Stager.Open(KeyView.Newest, batch, CommandTime, _fetched);
+        OpenStaged(batch);
         try
         {
             if (!_staged.TryReadHead(key, lookup, head)) head = default;
@@ -388,8 +408,135 @@ internal sealed partial class BatchAppender
             return false;
         }
 
-        batch.CommandAt(index).AppendedLsn = result.Lsn.Value;
+        batch.Arguments[index].AppendedLsn = result.Lsn.Value;
         _sessions.NoteRecord(batch, index, result.Lsn);
         return true;
     }
+
+    /// <summary>Prepares a command of the batch for a worker. No record that changes keys may be pending.</summary>
+    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
+    {
+        Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
+        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
+        keys.Nested.Code = Code;
+        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
+        (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
+        bool pagesStrings = Keyspace.PagesStrings();
+        (keys.Keyspace.PagesStrings, keys.Keyspace.StringPageBits) = (() => pagesStrings, Keyspace.StringPageBits);
+        keys.Accesses.Traffic = _staged.Accesses.Traffic;
+        var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store.KeysVersion, mailbox);
+        command.Stager.Open(KeyView.Frozen, batch, _clock.Now);
+        return command;
+    }
+
+    /// <summary>A try of a blocking command (docs/design/blocking.md).</summary>
+    private ReplyDependency EvaluateTry(CommandBatch batch, LongCommand? finished)
+    {
+        if ((batch[0].Flags & CommandFlags.Withdrawn) != 0)
+        {
+            batch.SetError(0, ShardErrors.Withdrawn);
+            return ReplyDependency.None;
+        }
+
+        var lines = _watched.Lines!;
+        lines.BeginTry(batch);
+        Stager.Wait.Order = (batch[0].Flags & CommandFlags.LastTry) != 0 ? null : lines;
+        var dependency = EvaluateStaged(batch, 0, finished);
+        return lines.EndTry(batch, Stager.Wait.Terms?.Count ?? 1) || batch[0].AppendedLsn > 0 ? dependency : ReplyDependency.None;
+    }
+
+    private ReplyDependency EvaluateStaged(CommandBatch batch, int index, LongCommand? finished)
+    {
+        var watches = ReplyDependency.None;
+        if (batch[index].Kind == CommandKind.Transaction && !_watches.AreUnchanged(batch, index, _term, ref watches)) return watches;
+        if (finished?.Index == index && finished.KeysVersion == _store.KeysVersion && !finished.Stager.Staged.Nested.AwaitsCode
+            && finished.Stager.Staged.Keyspace.PagesStrings() == Keyspace.PagesStrings())
+        {
+            var looked = watches.And(ReplyDependency.Look(Lsn.None));
+            if (!Limiter.HasRoom(batch, index, finished.StandIn.ReplyLength)) return ReplyDependency.None;
+            batch.Replies.CopyReply(index, finished.StandIn, 0);
+            finished.Stager.Staged.Nested.ReportDenials(batch);
+            return batch.IsRefused(index) ? ReplyDependency.None : AppendStaged(batch, index, finished.Stager, looked);
+        }
+
+        OpenStaged(batch);
+        try
+        {
+            bool hasRun = Stager.TryRun(batch, index, out var own);
+            if (!batch.IsDeferred(index)) _staged.Nested.ReportDenials(batch);
+            return hasRun ? AppendStaged(batch, index, Stager, watches.And(own)) : ReplyDependency.None;
+        }
+        finally
+        {
+            _staged.Close();
+        }
+    }
+
+    /// <param name="isRun">The record also holds the writes of earlier commands.</param>
+    public ReplyDependency AppendStaged(CommandBatch batch, int index, CommandStager from, ReplyDependency dependency, bool isRun = false)
+    {
+        var writes = from.Staged.Writes;
+        if (writes.Operations.IsEmpty && !(from.Staged.Events.HasMessage && batch.HasStamp && batch[index].IsWrite))
+        {
+            from.Staged.Accesses.Apply(hasRecord: false);
+            KeepWithoutRecord(batch, from.Staged.Events);
+            return dependency;
+        }
+
+        // A page for the replies must not share a record with the system keys of stored scripts.
+        bool isSystem = writes.Operations is [var first, ..] && SystemKeys.Contains(writes.KeyOf(first));
+        // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
+        bool isWrite = batch[index].IsWrite;
+        var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.CallArguments(index)[0]) : null;
+        var traits = alone is null ? default : from.Staged.Keyspace.MayUseReserve ? CommandTraits.Moves : alone.Traits;
+        if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error)
+        {
+            batch.SetError(index, error);
+            return ReplyDependency.None;
+        }
+
+        // A removal from a collection rewrites pages, so it has to leave room for the merges.
+        bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
+            || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
+        bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
+        var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
+        var result = writes.Operations.IsEmpty
+            ? _store.AppendReply(_term, _store.Stamp(_clock), session)
+            : _store.Appender.AppendKeys(
+                _term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
+        if (isWrite || !result.Appended) Appended(batch, index, result);
+        if (!result.Appended) return ReplyDependency.None;
+        from.Staged.Accesses.Apply(hasRecord: true);
+        if (from == Stager && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();
+        // Other commands have waited for a long one already, so its record does not hold them up further.
+        if (from == Stager && from.HasCalled && writes.Operations.Length > FewOperations)
+            TurnSteps += (long)writes.Operations.Length * StepsPerOperation;
+        // In this order, so that a key which a script has read and then written is invalidated.
+        Events?.Add(result.Lsn, batch.Stamp.Id, from.Staged.Events);
+        NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
+        // S11: under every policy, the reply waits until the delete of an expired key is committed.
+        var seen = from.Staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
+        return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
+    }
+
+    /// <summary>A script has written nothing. Its events wait for the records that it may have read.</summary>
+    private void KeepWithoutRecord(CommandBatch batch, StagedEvents events)
+    {
+        if (Events is null || events.Bytes.IsEmpty) return;
+        Events.Add(_store.LastLsn, batch.Stamp.Id, events);
+        Events.CommitAdvanced(_store.CommitLsn);
+    }
+
+    private void NoteChanges(CommandBatch batch, ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Lsn lsn)
+    {
+        Events?.Changed(lsn, batch.Stamp.Id, source, operations);
+        if (_watched.IsEmpty) return;
+        foreach (ref readonly var operation in operations)
+        {
+            if (DatabaseEntry.Of(source, operation) is { } entry) _watched.Swapped(entry.Database, lsn);
+            else _watched.Changed(_store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);
+        }
+    }
+
+    public WatchedKeys Watched => _watched;
 }

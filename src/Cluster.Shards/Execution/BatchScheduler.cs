@@ -94,7 +94,7 @@ internal sealed class BatchScheduler(
     /// <summary>For a batch that a <see cref="DirectReader"/> has evaluated.</summary>
     public void Confirm(CommandBatch batch)
     {
-        batch.NoteDispatch();
+        batch.Attempt.NoteDispatch();
         appender.Limiter.End(batch);
         waiting.Add(batch, ReplyDependency.Look(Lsn.None));
     }
@@ -194,7 +194,7 @@ internal sealed class BatchScheduler(
     {
         if (_evaluating is not { } batch) return null;
         _evaluating = null;
-        if (batch.HasStamp) batch.MayBeAppended = true;
+        if (batch.HasStamp) batch.Attempt.MayBeAppended = true;
         return _held.IsFirst(batch) ? null : batch;
     }
 
@@ -223,7 +223,7 @@ internal sealed class BatchScheduler(
 
         _evaluating = null;
         LogScriptLines();
-        if (batch.ArgumentsAt is not null && largeRecords.Note(batch, from, evaluation.Next))
+        if (batch.Arguments.AheadAt is not null && largeRecords.Note(batch, from, evaluation.Next))
             throttle.Credit.SentAhead(context.Store.Log.AppendedBytes);
         return evaluation;
     }
@@ -278,7 +278,7 @@ internal sealed class BatchScheduler(
 
         if (need is Need.Turn or Need.Log or Need.Code) return;
         _held.SetFetch(held, null);
-        if (held.Batch is { Owner: CombinedBatch, MayBeAppended: false })
+        if (held.Batch is { Owner: CombinedBatch, Attempt.MayBeAppended: false })
         {
             // C29: its other clients must not wait for this command, or fail with it.
             wanted?.Release();
@@ -317,7 +317,7 @@ internal sealed class BatchScheduler(
         });
         if (held.IsSuspended) return;
         if (damage.Range is not null) RejectRest(held, ShardErrors.ReadersBusy);
-        else if (held.Batch.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
+        else if (held.Batch.Attempt.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
         else held.Batch.SetError(held.Next, ShardErrors.Damaged);
     }
 

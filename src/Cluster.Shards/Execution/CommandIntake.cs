@@ -9,7 +9,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Shards.Execution;
 
 /// <summary>
-/// Decides where each batch goes: to a local read, to this leader's executor, or to the leader on another node.
+/// Decides where each batch goes: to a local read, to this leader's scheduler, or to the leader on another node.
 /// A large write first waits here until its arguments have reached the replicas.
 /// </summary>
 internal sealed class CommandIntake(
@@ -49,7 +49,7 @@ internal sealed class CommandIntake(
         for (; HeldReads.TryTakeReady(out var held); held.Fetch?.Release()) Serve(held.Batch, held.Fetch);
         for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
         {
-            batch.TakeSequence(hybrid);
+            batch.Attempt.TakeSequence(hybrid);
             bool isLocal = Serve(batch, heads: null);
             // Local reads cannot be held, so they wait in the queue.
             if (scheduler.IsTurnSpent ? isLocal : scheduler.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
@@ -88,7 +88,7 @@ internal sealed class CommandIntake(
     public bool TryAccept(Guid from, ForwardRequest request, bool isTransferring, long now)
     {
         var batch = request.Batch;
-        if (batch.MissingArguments > 0 && !largeValues.TryComplete(batch))
+        if (batch.Arguments.MissingBytes > 0 && !largeValues.TryComplete(batch))
         {
             request.Release();
             return false;
@@ -157,12 +157,12 @@ internal sealed class CommandIntake(
         {
             if (WaitingBatches.TryGiveBack(batch)) continue;
             object lane = batch.Owner!.Lane;
-            if (batch.MayBeAppended || WaitingBatches.HasAppended(batch)) written.Add(lane);
+            if (batch.Attempt.MayBeAppended || WaitingBatches.HasAppended(batch)) written.Add(lane);
             // Only a session knows whether a later write was answered while this batch waited for the disk.
-            bool isOvertaken = batch.Session is null ? batch.Progress.IsLate : batch.IsOvertaken;
+            bool isOvertaken = batch.Session is null ? batch.Progress.IsLate : batch.Attempt.IsOvertaken;
             if (batch.HasStamp || !(isOvertaken || written.Contains(lane) || batch.Owner is ForwardOrigin))
             {
-                batch.Rewind(_leadership.Term.Value);
+                batch.Attempt.Rewind(_leadership.Term.Value);
                 _forwards.EnqueueFirst(batch);
             }
             else

@@ -42,7 +42,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         staged.Open(view, batch.Shard, now, fetched);
         (HasCalled, staged.Accesses.NoTouch) = (false, batch.NoTouch);
         _isFull = view != KeyView.Committed && Gate is { IsFull: true };
-        _replyBytesMax = batch.Owner is ForwardOrigin ? ForwardedReplyBytesMax - batch.ExpectedReplyBytes : TransactionReplyBytesMax;
+        _replyBytesMax = batch.Owner is ForwardOrigin ? ForwardedReplyBytesMax - batch.Replies.ExpectedBytes : TransactionReplyBytesMax;
     }
 
     /// <summary>Answers a read from committed keys. Returns false if it needs the disk or too many steps.</summary>
@@ -96,7 +96,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         }
         catch (OutOfMemoryException)
         {
-            batch.SetNoMemory(index);
+            batch.Replies.SetNoMemory(index);
         }
         catch (Exception fault) when (fault is InvalidDataException or ArgumentException or IndexOutOfRangeException
             or ArithmeticException or InvalidCastException or NullReferenceException or KeyNotFoundException)
@@ -118,10 +118,10 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         var commands = CommandBatch.Rent();
         try
         {
-            batch.ReadTransaction(index, commands);
+            batch.Arguments.ReadTransaction(index, commands);
             for (int i = 0; _isFull && i < commands.Count; i++)
                 if (DataGate.AddsData(commands, i)) throw new CommandLimitException(FullTransaction);
-            long replyBytesMax = _replyBytesMax - CommandBatch.RepliesHeadBytes(commands.Count);
+            long replyBytesMax = _replyBytesMax - BatchCodec.RepliesHeadBytes(commands.Count);
             for (int i = 0; i < commands.Count; i++)
             {
                 int before = commands.ReplyLength;
@@ -131,7 +131,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
                 if (commands.ReplyLength > replyBytesMax) throw StagedWrites.TooLarge();
             }
 
-            commands.WriteReplies(batch.SetArray(index, commands.EncodedRepliesBytes));
+            commands.WriteReplies(batch.Replies.SetArray(index, commands.EncodedRepliesBytes));
             return true;
         }
         finally
@@ -147,9 +147,9 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         if (kind == CommandKind.Call) return Call(batch, index);
         if (CommandKinds.IsRequest(kind))
         {
-            var request = batch.RequestAt(index);
+            var request = batch.Arguments.RequestAt(index);
             staged.Accesses.BeginCommand(MemoryRules.AccessOf(request));
-            batch.SetReply(index, KeyRequests.Run(staged.Keyspace, request));
+            batch.Replies.SetReply(index, KeyRequests.Run(staged.Keyspace, request));
             return batch[index].IsPlainSet ? ReplyDependency.None : ReplyDependency.Look(staged.Seen);
         }
 
@@ -184,14 +184,14 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         staged.Keyspace.MayEvict = Gate is { MayEvict: true };
         staged.Nested.ReportsReads = (batch[index].Flags & CommandFlags.ReportsReads) != 0;
         staged.Nested.RunFor(batch, index);
-        staged.Keyspace.Wait = batch.IsTry(index) ? Wait.Clear() : null;
+        staged.Keyspace.Wait = batch.Arguments.IsTry(index) ? Wait.Clear() : null;
         CommandCall.Run(command, arguments, staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
         if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
         if (!limiter.HasRoom(batch, index, reply.Length)) return ReplyDependency.None;
-        if (reply[0] == '-') batch.SetDataError(index, reply[1..^2]);
+        if (reply[0] == '-') batch.Replies.SetDataError(index, reply[1..^2]);
         else if (!TrySetWaitReply(batch, index))
-            batch.SetResp(index, reply, !staged.Writes.Operations.IsEmpty || staged.Events.HasMessage);
+            batch.Replies.SetResp(index, reply, !staged.Writes.Operations.IsEmpty || staged.Events.HasMessage);
         return ReplyDependency.Look(staged.Seen);
     }
 

@@ -39,10 +39,10 @@ internal sealed class HeldBatch(CommandBatch batch)
 
     /// <summary>Its pipeline advances, so it may go back to its connection instead of timing out.</summary>
     public bool MayBeDeferred =>
-        batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.MayBeAppended));
+        batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.Attempt.MayBeAppended));
 
     /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
-    public bool IsRetryOfPipeline => batch is { MayBeAppended: true, IsExplicit: false, Allowance.IsPresent: true };
+    public bool IsRetryOfPipeline => batch is { Attempt.MayBeAppended: true, IsExplicit: false, Allowance.IsPresent: true };
 
     public void Advance(in Evaluation evaluation)
     {

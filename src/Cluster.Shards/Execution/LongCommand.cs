@@ -19,7 +19,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     {
         (Index, KeysVersion, _mailbox) = (index, keysVersion, mailbox);
         Stager = new CommandStager(keys, limiter, fault => Failure = fault) { Gate = gate };
-        StandIn.AddCopy(batch, index);
+        StandIn.Arguments.AddCopy(batch, index);
         (StandIn.Client, StandIn.Progress.SubmittedAt) = (batch.Client, batch.Progress.SubmittedAt);
     }
 

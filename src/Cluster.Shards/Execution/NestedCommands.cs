@@ -40,7 +40,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
     public void RunFor(CommandBatch batch, int index)
     {
-        var permissions = batch.CallerOf(index);
+        var permissions = batch.Arguments.CallerOf(index);
         if (permissions.SequenceEqual(_encodedCaller)) return;
         _caller = permissions.IsEmpty ? null : Permissions.Decode(permissions);
         _encodedCaller = permissions.ToArray();

@@ -58,8 +58,8 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
         var parts = head.PartsOf(offset, to.Length, this, static (strings, page) => strings.Find(page).PageBytes);
         head.ClearHoles(offset, to);
         if (TryCopy(parts, to)) return true;
-        batch.TakeBackBulk(index);
-        batch.ColdBytes += to.Length;
+        batch.Replies.TakeBackBulk(index);
+        batch.Replies.ColdBytes += to.Length;
         var text = new ColdString(store, head);
         foreach (var part in parts) text.Add(part, Find(part.Page.Span).Location);
         (cold ??= []).Add(new ColdValue(index, default, null) { Text = text });
@@ -89,7 +89,7 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
             new(KeyOperationKind.Put, keyAt, key.Length, headAt, StringHead.Bytes, expiresAt, StringHead.Tag),
             new(KeyOperationKind.Put, baseAt, PageKey.Bytes, length, value.Length),
         ];
-        return store.AppendKeys(term, timestamp, session, bytes, operations[(old.Owner.IsNone ? 1 : 0)..], hashes: default, value);
+        return store.Appender.AppendKeys(term, timestamp, session, bytes, operations[(old.Owner.IsNone ? 1 : 0)..], hashes: default, value);
     }
 
     private KeyLookup Find(ReadOnlySpan<byte> key) => isNewest ? store.Find(key) : store.FindCommitted(key);

@@ -28,7 +28,8 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>Before the first command of a batch.</summary>
     public void Begin(CommandBatch batch)
     {
-        if (batch.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch)))) batch.DeferFrom(0);
+        if (batch.Attempt.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch))))
+            batch.DeferFrom(0);
     }
 
     /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>
@@ -36,7 +37,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     {
         ref readonly var command = ref batch[index];
         if (!ReturnsBytes(command)) return true;
-        long expected = batch.ExpectedReplyBytes;
+        long expected = batch.Replies.ExpectedBytes;
         if (!batch.Allowance.IsPresent)
         {
             if (expected <= JoinedBytesMax || expected + SizeOf(batch, index, fetched) <= BatchBytesMax) return true;
@@ -49,11 +50,11 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         if (expected >= (isJoined ? StepBytesOf(batch) : batch.Allowance.Bytes))
         {
             Defer(batch, index);
-            if (isJoined) batch.ReplyAt(index).Integer = ResumedReads.Mark(store, batch, index);
+            if (isJoined) batch.Replies[index].Integer = ResumedReads.Mark(store, batch, index);
             return false;
         }
 
-        if (command.Kind == CommandKind.Scan) batch.ColdBytes += ScanBytes;
+        if (command.Kind == CommandKind.Scan) batch.Replies.ColdBytes += ScanBytes;
         if (isJoined || !memory.IsShort) return true;
         long bytes = SizeOf(batch, index, fetched);
         for (int i = index + 1; i < batch.Count && batch[i].IsJoined; i++) bytes += SizeOf(batch, i, fetched);
@@ -63,7 +64,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>False if the node holds too many replies of that size. The command is deferred then.</summary>
     public bool HasRoom(CommandBatch batch, int index, long bytes)
     {
-        if (!batch.Allowance.IsPresent || memory.AccountFor(batch.ExpectedReplyBytes + bytes) is not { IsFull: true }) return true;
+        if (!batch.Allowance.IsPresent || memory.AccountFor(batch.Replies.ExpectedBytes + bytes) is not { IsFull: true }) return true;
         Defer(batch, index);
         return false;
     }
@@ -71,8 +72,8 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>After the last command of a batch.</summary>
     public void End(CommandBatch batch)
     {
-        long expected = batch.ExpectedReplyBytes;
-        if (memory.AccountFor(expected) is { } account) batch.ChargeTo(account);
+        long expected = batch.Replies.ExpectedBytes;
+        if (memory.AccountFor(expected) is { } account) batch.Replies.ChargeTo(account);
         if (batch.Allowance.IsPresent && expected >= batch.Allowance.Bytes) EndChain(batch);
     }
 
@@ -102,10 +103,10 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         int length = lookup.Found ? Math.Max(0, lookup.ValueLength(key.Length)) : 0;
         if (lookup.Tag == StringHead.Tag && new PagedStrings(store, !batch.ReadOnly, fetched).TryReadHead(key, lookup, out var head))
             length = head.Length;
-        return batch.RequestAt(index).RangeIn(length).Length;
+        return batch.Arguments.RequestAt(index).RangeIn(length).Length;
     }
 
-    private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - CommandBatch.RepliesHeadBytes(batch.Count));
+    private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - BatchCodec.RepliesHeadBytes(batch.Count));
 
     private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
 

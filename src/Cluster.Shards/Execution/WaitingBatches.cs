@@ -121,7 +121,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
         for (int i = 0; i < batch.Count; i++)
         {
             long lsn = batch[i].AppendedLsn;
-            if (lsn > 0 || (batch.MayBeAppended && batch[i].IsWrite)) batch.SetUnknown(i, shard, term.Value, lsn);
+            if (lsn > 0 || (batch.Attempt.MayBeAppended && batch[i].IsWrite)) batch.SetUnknown(i, shard, term.Value, lsn);
             else if (!batch.IsRefused(i)) batch.SetError(i, definite);
         }
 

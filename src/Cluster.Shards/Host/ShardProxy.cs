@@ -32,7 +32,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
                 continue;
             }
 
-            batch.TakeSequence(services.Hybrid);
+            batch.Attempt.TakeSequence(services.Hybrid);
             if (Sender.QueuedCount < services.Settings.QueueBatchesMax) Sender.Enqueue(batch);
             else batch.Reject(ShardErrors.NoLeader);
         }

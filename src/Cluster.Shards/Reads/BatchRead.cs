@@ -90,7 +90,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
         }
         catch (StorageException e) when (e.Notice is { } damage)
         {
-            if (_standIn.IsAnswered(value.Command)) _standIn.TakeBackBulk(value.Command);
+            if (_standIn.IsAnswered(value.Command)) _standIn.Replies.TakeBackBulk(value.Command);
             if (damage.Range != _awaited) (_awaited, _waits) = (damage.Range, 0);
             if (damage.Range is not null && _waits++ < WaitsMax) Damage = damage;
             else _standIn.SetError(value.Command, ShardErrors.Damaged);

@@ -17,7 +17,7 @@ internal static class CommittedReader
         ref List<ColdValue>? cold)
     {
         if (lookup.Tag == StringHead.Tag) return paged.TryGet(batch, index, key, lookup, ref cold);
-        if (lookup.Tag != 0 && !batch[index].AcceptsAnyType) batch.SetDataError(index, CommandCall.WrongType);
+        if (lookup.Tag != 0 && !batch[index].AcceptsAnyType) batch.Replies.SetDataError(index, CommandCall.WrongType);
         else if (!lookup.Found || lookup.Tag != 0) SetAbsent(batch, index);
         else if (!TryCopyFromMemory(store, batch, index, key, hash, lookup.Location))
             (cold ??= []).Add(ColdValue.Of(store, index, lookup.Location) with { Space = SpaceKeys.SpaceOf(key) });
@@ -35,14 +35,15 @@ internal static class CommittedReader
             if (batch.IsRefused(i)) continue;
             if (cold is [.., var last] && last.Command == i)
             {
-                batch.ColdBytes -= last.Text?.Length
+                batch.Replies.ColdBytes -= last.Text?.Length
                     ?? Math.Max(0, last.Location.ValueLength(batch[i].KeyLength + (last.Space == 0 ? 0 : SpaceKeys.HeaderBytes)));
                 ColdValue.Release([last]);
                 cold.RemoveAt(cold.Count - 1);
             }
 
-            if (batch.ReplyAt(i) is { Kind: ReplyKind.Bulk } bulk && bulk.Offset + bulk.Length == batch.ReplyLength) batch.TakeBackBulk(i);
-            batch.ReplyAt(index = i) = default;
+            if (batch.Replies[i] is { Kind: ReplyKind.Bulk } bulk && bulk.Offset + bulk.Length == batch.ReplyLength)
+                batch.Replies.TakeBackBulk(i);
+            batch.Replies[index = i] = default;
         }
 
         return index;
@@ -130,7 +131,7 @@ internal static class CommittedReader
             ? store.ReadRangeFromMemory(location, key, offset, to, out _)
             : store.ReadWholeFromMemory(hash, location, key, to);
         if (Finish(batch, index, outcome)) return true;
-        batch.ColdBytes += to.Length;
+        batch.Replies.ColdBytes += to.Length;
         return false;
     }
 
@@ -140,7 +141,7 @@ internal static class CommittedReader
         // A hash collision can yield a negative length.
         int length = Math.Max(0, valueBytes);
         offset = 0;
-        if (batch[index].Kind == CommandKind.GetRange) (offset, length) = batch.RequestAt(index).RangeIn(length);
+        if (batch[index].Kind == CommandKind.GetRange) (offset, length) = batch.Arguments.RequestAt(index).RangeIn(length);
         try
         {
             to = batch.SetBulk(index, length);
@@ -148,7 +149,7 @@ internal static class CommittedReader
         }
         catch (OutOfMemoryException)
         {
-            batch.SetNoMemory(index);
+            batch.Replies.SetNoMemory(index);
             to = default;
             return false;
         }
@@ -161,11 +162,11 @@ internal static class CommittedReader
             case ValueReadOutcome.Copied:
                 return true;
             case ValueReadOutcome.AnotherKey or ValueReadOutcome.Expired:
-                batch.TakeBackBulk(index);
+                batch.Replies.TakeBackBulk(index);
                 SetAbsent(batch, index);
                 return true;
             default:
-                batch.TakeBackBulk(index);
+                batch.Replies.TakeBackBulk(index);
                 return false;
         }
     }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Shards.Reads;
 
@@ -62,7 +63,7 @@ internal sealed class DirectReader(ShardServices services, ShardStore store, Sha
         if (batch.HasWrite || batch.Count > KeysMax || (batch.ReadOnly ? batch.MaxStalenessMicros > 0 : term.IsNone)) return false;
         for (int i = 0; i < batch.Count; i++)
             if (batch[i].Kind != CommandKind.Get || batch.IsAnswered(i)) return false;
-        return !batch.FollowsDeferred && !services.ReplyMemory.IsShort;
+        return !batch.Attempt.FollowsDeferred && !services.ReplyMemory.IsShort;
     }
 
     private bool TryFind(CommandBatch batch, Span<byte> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
@@ -102,7 +103,7 @@ internal sealed class DirectReader(ShardServices services, ShardStore store, Sha
         var keys = t_keys!;
         for (int i = 0; i < hashes.Length; i++)
         {
-            if (i % KeyDirectory.PrefetchMax == 0 && Math.Min(KeyDirectory.PrefetchMax, hashes.Length - i) is var ahead)
+            if (i % DirectoryLoad.PrefetchMax == 0 && Math.Min(DirectoryLoad.PrefetchMax, hashes.Length - i) is var ahead)
                 store.Settled.PrefetchValues(hashes.Slice(i, ahead), found.Slice(i, ahead));
             if (!found[i].Found)
             {

@@ -32,7 +32,7 @@ internal static class ReadAhead
         var commands = CommandBatch.Rent();
         try
         {
-            batch.ReadTransaction(index, commands);
+            batch.Arguments.ReadTransaction(index, commands);
             return TryAdd(store, commands, 0, now, ref wanted, inTransaction: true);
         }
         catch (CommandFormatException)

@@ -31,7 +31,7 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     /// <summary>The fetch has completed or was never started.</summary>
     public bool IsDone { get; set; }
 
-    /// <summary>The values that were copied. The evaluator clears it for each command that may have to start again.</summary>
+    /// <summary>The values that were copied. The appender clears it for each command that may have to start again.</summary>
     public HashSet<Piece> Used { get; } = [];
 
     public HeldBatch? For { get; private set; }

@@ -87,7 +87,7 @@ internal sealed class MoveGate
         }
 
         if (!IsSealed || birth <= _store.Sessions.Committed.NewestBirth) return false;
-        batch.MoveFrom(0);
+        batch.Replies.MoveFrom(0);
         return true;
     }
 

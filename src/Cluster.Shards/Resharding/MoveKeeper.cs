@@ -129,7 +129,8 @@ internal sealed class MoveKeeper(
     }
 
     /// <summary>A follower cannot refuse a record, so its leader does.</summary>
-    private bool IsAnyDiskFull() => _store.IsShortOfSpace || context.Core.Configuration.Voters.Any(one => registry.IsDiskFull(one.Node));
+    private bool IsAnyDiskFull() =>
+        _store.Appender.IsShortOfSpace || context.Core.Configuration.Voters.Any(one => registry.IsDiskFull(one.Node));
 
     /// <summary>M34. From Ready on, a mark's sequence is an LSN after the copy.</summary>
     private bool HaveAllVoters(MoveMark mark) => mark.Phase is not (MovePhase.None or MovePhase.Filling)

@@ -51,7 +51,7 @@ internal sealed record MoveRequest(
     /// <summary>The body is valid while the batch is held.</summary>
     public static MoveRequest Of(CommandBatch batch)
     {
-        var from = new WireReader(batch.Arguments);
+        var from = new WireReader(batch.Arguments.Bytes.Memory);
         return new((MoveStep)from.U8(), MoveMark.Read(from.Bytes().Span), from.I64(), CopyCursor.Read(ref from), from.I32(), from.Bytes());
     }
 

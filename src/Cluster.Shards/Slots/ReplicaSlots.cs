@@ -84,7 +84,7 @@ internal sealed class ReplicaSlots(
         if (slot is null) batch.SetOk(0);
         else batch.SetBulk(0, Encoding.ASCII.GetBytes(slot.Restart.Value.ToString(CultureInfo.InvariantCulture)));
         bool hasAppended = lsn > _store.CommitLsn;
-        if (hasAppended) batch.CommandAt(0).AppendedLsn = lsn.Value;
+        if (hasAppended) batch.Arguments[0].AppendedLsn = lsn.Value;
         waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));
     }
 

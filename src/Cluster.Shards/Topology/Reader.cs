@@ -20,7 +20,8 @@ internal sealed record Reader(Guid Node, int Databases, bool IsPromoted = false)
         int databases = 0;
         foreach (string text in numbers)
         {
-            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int number) || (uint)number >= Commands.Keys.Databases.Count) return null;
+            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int number) || (uint)number >= Commands.Keys.Databases.Count)
+                return null;
             databases |= 1 << number;
         }
 

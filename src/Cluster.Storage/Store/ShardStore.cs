@@ -1,3 +1,4 @@
+using System.Buffers;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
@@ -5,14 +6,19 @@ using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
 using Cluster.Storage.Memory;
+using Cluster.Storage.Sessions;
+using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 using Cluster.Storage.Threading;
+using Cluster.Storage.Time;
 
 namespace Cluster.Storage;
 
@@ -24,12 +30,24 @@ namespace Cluster.Storage;
 /// Invariants:
 /// I1 Every record up to <see cref="LastLsn"/> has been applied to the key state exactly once, in LSN order. The directory holds those up
 ///   to <see cref="CommitLsn"/>, the overlay the rest.
-/// I2 The commit LSN never decreases while the store is open, and no truncation goes below it.
+/// I2 The commit LSN never decreases while the store is open, and no truncation goes below it: clients have seen those records.
 /// I3 A location points into a log segment or, once a merge has moved the value, into a data file.
 /// After a crash the directory is rebuilt up to the commit LSN that the log proves. Later records are pending again.
 /// </remarks>
-public sealed partial class ShardStore : IDisposable
+public sealed class ShardStore : IDisposable
 {
+    /// <summary>
+    /// A follower accepts this multiple of the limits on pending records. A new leader can commit its inherited tail only together with the
+    /// no-op that follows it, so a follower needs room for the whole tail. That tail may exceed the plain limit: after a restart, records
+    /// whose commit the log had not yet stored are pending again.
+    /// </summary>
+    public const int FollowerShare = 8;
+
+    // A commit must stay cheap: about 50 µs of work with a cold directory.
+    private const int RelocationsPerCommit = 256;
+
+    private const int RelocationsPerCall = 2048;
+
     private readonly ShardStoreOptions _options;
     private readonly KeyState _state;
     private readonly ValueFiles _files;
@@ -44,7 +62,7 @@ public sealed partial class ShardStore : IDisposable
     private long _checksumBytes;
     private bool _disposed;
 
-    private ShardStore(ShardStoreOptions options, ShardLog log, KeyState state)
+    internal ShardStore(ShardStoreOptions options, ShardLog log, KeyState state)
     {
         _options = options;
         Log = log;
@@ -61,73 +79,19 @@ public sealed partial class ShardStore : IDisposable
             _scrubber = new ShardScrubber(options.Log, scrub, new(log, state, _hints, _merge));
         Meter = new DataMeter(state, Databases);
         Repair = new StoreRepair(options.Log, log, state);
+        Appender = new RecordAppender(this, options, log, state, _keyCharge);
+        _hints?.Offer(state.CommitLsn);
+        _merge?.Offer(state.CommitLsn);
     }
 
     /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>
-    public static ShardStore Open(ShardStoreOptions options)
-    {
-        // A value's offset in its file is kept in 32 bits; the last record may begin just below the limit.
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Log.SegmentBytes, uint.MaxValue - 2L * RecordFormat.RecordBytesMax);
-        SnapshotInstall.FinishInterrupted(options.Log.Environment, options.Log.Folder);
-        options.Merge.Validated();
-        var state = new KeyState(options);
-        ShardLog? log = null;
-        try
-        {
-            log = OpenLog(options, state);
-            state.CommitThrough(log.Recovery.CommitLsn);
-            var files = options.Log.Environment.Files;
-            if (options.Hints)
-                HintRestore.DeleteOrphans(files, options.Log.Folder);
-            if (state.Manifest is null && log.FirstLsn > Lsn.First)
-                throw new StateFileException(
-                    Path.Combine(options.Log.Folder, ShardManifestFile.FileName),
-                    $"it is missing, although the log begins with LSN {log.FirstLsn}");
-            DeleteReplaced(options.Log);
-            DataFileRestore.DeleteLeftovers(files, options.Log.Folder, state.Manifest);
-            var store = new ShardStore(options, log, state);
-            store._hints?.Offer(state.CommitLsn);
-            store._merge?.Offer(state.CommitLsn);
-            return store;
-        }
-        catch
-        {
-            log?.Close(static _ => { });
-            state.Dispose();
-            throw;
-        }
-    }
-
-    private static ShardLog OpenLog(ShardStoreOptions options, KeyState state)
-    {
-        var environment = options.Log.Environment;
-        using var source = options.Hints
-            ? new HintSource(environment.Files, options.Log.Folder, options.Hasher, environment.Parallel)
-            : null;
-        using var feeder = new DirectoryFeeder(state.Directory, environment.Parallel);
-        state.HintSource = source;
-        state.Feeder = feeder;
-        ShardLog? log = null;
-        try
-        {
-            log = ShardLog.Open(options.Log, state);
-            feeder.Flush();
-            state.Directory.EndExpecting();
-            return log;
-        }
-        catch
-        {
-            log?.Close(static _ => { });
-            throw;
-        }
-        finally
-        {
-            state.HintSource = null;
-            state.Feeder = null;
-        }
-    }
+    public static ShardStore Open(ShardStoreOptions options) => StoreRecovery.Open(options);
 
     public ShardLog Log { get; }
+
+    internal RecordAppender Appender { get; }
+
+    internal bool IsTruncating => _truncating;
 
     internal StoreRepair Repair { get; }
 
@@ -422,5 +386,216 @@ public sealed partial class ShardStore : IDisposable
         var bytes = Log.Segments.Sum(static segment => segment.WrittenBytes) + _state.DataFiles.Current.Sum(static file => file.Info.Bytes);
         _checksumBytes = bytes / CheckedFile.BytesPerMemoryByte;
         _keyCharge.Set(_state.Directory.BudgetedBytes + _checksumBytes);
+    }
+
+    /// <summary>
+    /// The committed session table and its pending changes. A leader consults it before appending; only the store changes it.
+    /// </summary>
+    public ShardSessions Sessions => _state.Sessions;
+
+    /// <summary>Appends the write of one key; <paramref name="expiresAt"/> in µs since 1970, 0 for never.</summary>
+    public AppendResult AppendPut(
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0,
+        byte tag = 0) => Appender.AppendPut(term, timestamp, session, key, value, expiresAt, tag);
+
+    public AppendResult AppendDelete(
+        Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key) =>
+        Appender.AppendDelete(term, timestamp, session, key);
+
+    /// <summary>Appends several operations as one atomic record; keys and values are ranges of <paramref name="source"/>.</summary>
+    /// <param name="hashes">Those of the operations' keys, if the caller has them.</param>
+    public AppendResult AppendKeys(
+        Term term, long timestamp, scoped in SessionWrite session,
+        ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, ReadOnlySpan<KeyHash> hashes = default) =>
+        Appender.AppendKeys(term, timestamp, session, source, operations, hashes, tail: default);
+
+    /// <summary>Empties the shard: one record, whatever the number of keys.</summary>
+    public AppendResult AppendFlushKeys(Term term, long timestamp, scoped in SessionWrite session) =>
+        Appender.AppendFlushKeys(term, timestamp, session);
+
+    /// <summary>Records the reply to a write that changed nothing, as a stamped no-op, so that its sequence number is in the log.</summary>
+    public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write) =>
+        Appender.AppendReply(term, timestamp, write);
+
+    /// <summary>Control records are never rejected for lack of room. Throws if the log has failed.</summary>
+    public Lsn AppendNoOp(Term term, long timestamp) => Appender.AppendControl(RecordKind.NoOp, term, timestamp, default, out _);
+
+    public Lsn AppendTime(Term term, long timestamp) => Appender.AppendTime(term, timestamp);
+
+    public Lsn AppendConfiguration(Term term, long timestamp, ReadOnlySpan<byte> payload) =>
+        Appender.AppendConfiguration(term, timestamp, payload);
+
+    public Lsn AppendTopology(Term term, long timestamp, ReadOnlySpan<byte> payload) => Appender.AppendTopology(term, timestamp, payload);
+
+    /// <summary>
+    /// Appends a leader's records atomically. Throws <see cref="InvalidRecordException"/> if they are malformed or do not continue the log,
+    /// and <see cref="DigestMismatchException"/> if the logs differ. Retry a rejected append (PendingFull, LogFull, DiskFull, Failed) after
+    /// a commit or a flush.
+    /// </summary>
+    public AppendResult AppendEncoded(ReadOnlySpan<byte> records, ulong? expectedDigest) => Appender.AppendEncoded(records, expectedDigest);
+
+    /// <summary>
+    /// Like <see cref="AppendEncoded"/>, for a record received in chunks. The caller still owns a record that was not appended.
+    /// </summary>
+    public AppendResult AppendPrepared(PreparedRecord prepared, ulong? expectedDigest) => Appender.AppendPrepared(prepared, expectedDigest);
+
+    /// <summary>The commit or flush backlog of a healthy log is near its limit, so writes may soon be rejected. Owner only.</summary>
+    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null };
+
+    /// <summary>The newest clock record in the log, committed or not; null if there is none.</summary>
+    public ClockRecord? LastClock => _state.Clocks.Last is { } last ? ClockRecord.Of(last) : null;
+
+    /// <summary>The offset in µs that makes a timestamp at the end of the log comparable with expiry times.</summary>
+    public long ExpiryOffset => _state.ExpiryOffset;
+
+    /// <summary>The timestamp of a record that is appended now: the time of day, as of the newest clock record.</summary>
+    public long Stamp(HybridClock clock) => clock.Next() - ExpiryOffset;
+
+    /// <summary>
+    /// Whether the log's timestamps are too far in the future to be explained by skew. Each of two leaders may be off by the permitted
+    /// skew, and its records may run ahead of it by as much again.
+    /// </summary>
+    public bool IsAheadOf(HybridClock clock, long now) => Log.LastTimestamp + ExpiryOffset - now > 4 * clock.SkewMax;
+
+    /// <summary>The timestamp is written as given, even if it is below that of the record before.</summary>
+    public Lsn AppendClock(Term term, long timestamp, ClockRecord clock) => Appender.AppendClock(term, timestamp, clock);
+
+    /// <summary>The cluster time to which the store was restored, while its keys are read for a copy. Otherwise 0.</summary>
+    internal long RestoredMoment { get; set; }
+
+    /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>
+    public ReplicationSlotHistory ReplicationSlots => _state.Slots;
+
+    /// <summary>
+    /// Appends slot operations as one record. A new slot retains log immediately; all other operations take effect on commit. Like all
+    /// control records it is never rejected for lack of room. Throws if the log has failed.
+    /// </summary>
+    public Lsn AppendSlots(Term term, long timestamp, ReadOnlySpan<SlotOperation> operations) =>
+        Appender.AppendSlots(term, timestamp, operations);
+
+    /// <summary>Whether the range is known to hold only slot advances and time records. Owner only.</summary>
+    public bool IsQuiet(Lsn first, Lsn last) => _state.Quiet.AreAll(first, last);
+
+    /// <summary>
+    /// The segment bytes retained by a reader that needs <paramref name="lsn"/> and all later records. Excludes the newest segment, which
+    /// is always kept. Any thread.
+    /// </summary>
+    public long LogBytesFrom(Lsn lsn)
+    {
+        long bytes = 0;
+        var segments = Log.Segments;
+        for (var i = segments.Length - 2; i >= 0 && segments[i].Last >= lsn; i--)
+            bytes += segments[i].WrittenBytes;
+        return bytes;
+    }
+
+    /// <summary>
+    /// Whether a segment ends at or after <paramref name="from"/> and before <paramref name="to"/>, so that advancing a slot over that
+    /// range frees it. Any thread.
+    /// </summary>
+    public bool EndsSegmentWithin(Lsn from, Lsn to)
+    {
+        foreach (var segment in Log.Segments)
+        {
+            if (segment.IsSealed && segment.Last >= from)
+                return segment.Last < to;
+        }
+
+        return false;
+    }
+
+    /// <summary>Like <see cref="ReadFromMemory"/>. A span of exactly the value's length is read through the cache. Any thread.</summary>
+    /// <param name="isNewest">The caller is the owner, and has the location from <see cref="Find(in KeyHash)"/>.</param>
+    public ValueReadOutcome ReadWholeFromMemory(
+        in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, bool isNewest = false) =>
+        ReadThroughCache(hash, location, key, value, isNewest ? _state.CacheGeneration : 0, mayBlock: false, pin: null);
+
+    /// <summary>
+    /// Like <see cref="ReadFromDisk"/>, through the cache as <see cref="ReadWholeFromMemory"/>. Only this fills the cache on a file system
+    /// that cannot read without blocking. Any thread.
+    /// </summary>
+    internal ValueReadOutcome ReadWholeFromDisk(ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, ValuePin? pin = null) =>
+        ReadThroughCache(HashOf(key), location, key, value, generation: 0, mayBlock: true, pin);
+
+    /// <summary>
+    /// Appends the newest value of a page without a lookup, if the cache has it (S26). The value may be pending. Owner only.
+    /// </summary>
+    public bool TryReadCachedPage(in KeyHash hash, ReadOnlySpan<byte> key, IBufferWriter<byte> to) =>
+        hash.IsPage && _state.Cache is { } cache && cache.TryReadNewest(_state.NumberInCache, hash, key, _state.CacheGeneration, to);
+
+    private ValueReadOutcome ReadThroughCache(
+        in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation, bool mayBlock, ValuePin? pin)
+    {
+        var cache = value.Length == location.ValueLength(key.Length) ? _state.Cache : null;
+        if (cache?.TryRead(_state.NumberInCache, hash, location, key, value, generation) == true)
+            return ValueReadOutcome.Copied;
+        var outcome = ValueReader.Read(_files, location, key, value, now: 0, mayBlock, pin);
+        if (outcome == ValueReadOutcome.Copied)
+            cache?.Put(_state.NumberInCache, hash, location, key, value, generation);
+        return outcome;
+    }
+
+    /// <summary>
+    /// Returns about <paramref name="count"/> keys, starting at a scan position. A page that includes pending records depends on
+    /// <see cref="LastPendingLsn"/> and visits every pending operation. Owner only; no disk access.
+    /// </summary>
+    /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
+    public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1, int space = 0) =>
+        ScanPage.Take(_state, _files, from, count, withPending, step, space);
+
+    /// <summary>Describes the merged prefix of the log; null if nothing has been merged. Any thread.</summary>
+    public ShardManifest? Manifest => _state.Manifest;
+
+    /// <summary>
+    /// Retains the records from <paramref name="floor"/> on for replicas, replication slots and the archive (S10). Earlier records may be
+    /// merged once they are committed and flushed; their segments are then unlinked. Nothing is merged before the first call. The floor may
+    /// decrease, but released records do not come back: see <see cref="FirstLsn"/>. Any thread.
+    /// </summary>
+    public void ReleaseBelow(Lsn floor) => _merge?.SetFloor(floor);
+
+    /// <summary>
+    /// The first LSN of the newest segments that fit in <paramref name="bytes"/>. Always covers the newest segment. Any thread.
+    /// </summary>
+    public Lsn FirstWithin(long bytes)
+    {
+        var segments = Log.Segments;
+        var first = LastLsn.Next;
+        for (var i = segments.Length - 1; i >= 0 && (i == segments.Length - 1 || segments[i].WrittenBytes <= bytes); i--)
+        {
+            first = segments[i].First;
+            bytes -= segments[i].WrittenBytes;
+        }
+
+        return first;
+    }
+
+    /// <summary>Any thread. The cost is linear in the number of files.</summary>
+    public MergeStatus MergeStatus => _merge?.Status() ?? default;
+
+    /// <summary>Only a new segment lets a merge free the garbage at the end of the log, and space is short or the log rests.</summary>
+    internal bool NeedsNewSegment => !_truncating && Log.Stall is null && _merge?.HasGarbageAtEnd == true;
+
+    /// <summary>The end of the newest damaged segment, if slots retain it.</summary>
+    internal Lsn? RetainedDamage => _merge?.RetainedDamage;
+
+    /// <summary>
+    /// Call it now and then while files are damaged. It hastens the scrub, and the merge that replaces what cannot be mended. Returns true
+    /// if that merge waits for the log's next record, which an idle leader must then append. Owner only.
+    /// </summary>
+    public bool TendDamage()
+    {
+        _scrubber?.Hasten();
+        return !_truncating && _merge?.PrepareRewrite() == true;
+    }
+
+    /// <summary>
+    /// Begins a snapshot of the records that are committed and durable here. Its files and the log after it are pinned from now on.
+    /// Appends, commits, truncations, releases and merges continue. Complete the result on a worker, or dispose it. Owner only; no disk
+    /// access; linear in the number of files.
+    /// </summary>
+    public SnapshotStart BeginSnapshot(SnapshotOptions? options = null)
+    {
+        Invariant.Check(!_truncating, "no snapshot begins during a truncation");
+        return new SnapshotStart(_options.Log, Log, _state, options ?? new SnapshotOptions());
     }
 }

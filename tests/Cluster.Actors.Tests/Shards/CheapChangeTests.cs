@@ -171,7 +171,7 @@ public sealed class CheapChangeTests : ShardTestKit
             var list = new ArgumentList();
             foreach (string word in words) list.Add(TestClient.Bytes(word));
             if (words is ["SELECT", [var digit]]) batch.Database = (byte)(digit - '0');
-            else if (DataCommands.Find(list.Arguments[0])!.Parser is { } parser) batch.AddRequest(parser(list.Arguments));
+            else if (DataCommands.Find(list.Arguments[0])!.Parser is { } parser) batch.Arguments.AddRequest(parser(list.Arguments));
             else TestClient.AddCall(batch, [words[0].ToLowerInvariant(), .. words[1..]]);
         }
     });

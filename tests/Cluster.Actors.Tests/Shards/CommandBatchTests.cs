@@ -48,10 +48,10 @@ public sealed class CommandBatchTests
         var session = Cluster.Storage.Sessions.SessionId.Create(birth: 1_000, random: 7);
         batch.Stamp = new Cluster.Storage.SessionStamp(session, 3);
         var copy = Copy(batch);
-        Assert.Equal((batch.Stamp, false, false, false), (copy.Stamp, copy.MayBeAppended, copy.IsExplicit, copy.ReadOnly));
-        batch.MayBeAppended = true;
+        Assert.Equal((batch.Stamp, false, false, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.IsExplicit, copy.ReadOnly));
+        batch.Attempt.MayBeAppended = true;
         copy = Copy(batch);
-        Assert.Equal((batch.Stamp, true, false), (copy.Stamp, copy.MayBeAppended, copy.IsExplicit));
+        Assert.Equal((batch.Stamp, true, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.IsExplicit));
         batch.NameWrite(new NamedWrite(session, long.MaxValue));
         copy = Copy(batch);
         Assert.Equal((session, long.MaxValue, true), (copy.Stamp.Id, copy.Stamp.Sequence, copy.IsExplicit));

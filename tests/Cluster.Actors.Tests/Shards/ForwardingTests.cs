@@ -210,7 +210,7 @@ public sealed class ForwardingTests
         _sender.LinkRestored(Leader);
 
         var again = (ForwardRequest)Assert.Single(_wire.Sent).Message;
-        Assert.Equal((1, true), (again.Batch.Count, again.Batch.MayBeAppended));
+        Assert.Equal((1, true), (again.Batch.Count, again.Batch.Attempt.MayBeAppended));
         DeliverAll();
         Assert.Equal(["w=OK"], _owner.Completed);
     }
@@ -371,7 +371,7 @@ public sealed class ForwardingTests
         Leads(Other, 2);
         if (linkBreaks) _sender.LinkBroken(Leader);
         else _sender.Tick(now: 500_000);
-        Assert.True(((ForwardRequest)_wire.Sent[0].Message).Batch.MayBeAppended);
+        Assert.True(((ForwardRequest)_wire.Sent[0].Message).Batch.Attempt.MayBeAppended);
         DeliverAll();
         Assert.Equal(["a=OK", "b=OK"], _owner.Completed);
     }
@@ -433,7 +433,7 @@ public sealed class ForwardingTests
         batch.Owner = owner;
         batch.Session = session;
         batch.Add(kind, Encoding.ASCII.GetBytes(key), kind == CommandKind.Set ? "v"u8 : default);
-        batch.TakeSequence(_clock);
+        batch.Attempt.TakeSequence(_clock);
         _sender.Enqueue(batch);
     }
 

@@ -50,7 +50,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
         Assert.Equal(1, Evaluate(old, 0));
         Increment(old, "b");
         var newer = Batch(commands: 2);
-        newer.MayBeAppended = true;
+        newer.Attempt.MayBeAppended = true;
         Assert.Equal(2, Evaluate(newer, 0));
         Assert.Equal((1, 1), (newer.ReplyTo(0).Integer, newer.ReplyTo(1).Integer));
         var last = _store.LastLsn;
@@ -114,7 +114,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
         var again = Batch(commands: 1);
         Increment(again, "a");
         Increment(again, "a");
-        again.MayBeAppended = true;
+        again.Attempt.MayBeAppended = true;
         Evaluate(again, 0);
         Assert.Equal((1, 2, 3), (again.ReplyTo(0).Integer, again.ReplyTo(1).Integer, again.ReplyTo(2).Integer));
         Increment(again, "a");
@@ -128,7 +128,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
     {
         var batch = Batch(commands: 2);
         Evaluate(batch, 0);
-        batch.Rewind(Term.Value);
+        batch.Attempt.Rewind(Term.Value);
         batch.RefuseUnanswered("CLUSTERDOWN"u8);
         Assert.Equal("UNKNOWN outcome unknown, shard=0 term=1 lsn=1", System.Text.Encoding.ASCII.GetString(batch.ReplyBytes(0)));
         Assert.Equal("UNKNOWN outcome unknown, shard=0 term=1 lsn=2", System.Text.Encoding.ASCII.GetString(batch.ReplyBytes(1)));

@@ -54,7 +54,7 @@ public class AllocationTests
                 for (int command = 0; command < batch.Count; command++) batch.SetOk(command);
             }
 
-            round.Write(output);
+            round.Writer.Write(output);
             output.ResetWrittenCount();
             if (run >= 30) allocated += GC.GetAllocatedBytesForCurrentThread() - before;
         }

@@ -79,7 +79,7 @@ internal sealed class FakeShards
     {
         while (_held[shard].TryDequeue(out var batch))
         {
-            batch.MoveFrom(0);
+            batch.Replies.MoveFrom(0);
             batch.Complete();
         }
     }

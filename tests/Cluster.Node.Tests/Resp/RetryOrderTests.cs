@@ -28,7 +28,7 @@ public sealed class RetryOrderTests
             Assert.True(await shards.ArrivedAsync());
         }
 
-        foreach (char batch in dispatches) shards.Held(0, batch - '0').NoteDispatch();
+        foreach (char batch in dispatches) shards.Held(0, batch - '0').Attempt.NoteDispatch();
         shards.LetGo(0);
 
         Assert.DoesNotContain("TRYAGAIN", await client.ReplyAsync());

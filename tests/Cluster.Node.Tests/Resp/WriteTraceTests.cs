@@ -65,9 +65,9 @@ public sealed class WriteTraceTests : IDisposable
         var services = new RespServices(Guid.Empty, "a", "1", Routing.Forward, new FixedTopology(), new()) { TraceOneIn = int.MaxValue };
         var round = new ReplyRound(lane: null!);
         round.Batch(round.NewBatch(0, readOnly: false, default)).Add(CommandKind.Set, "key"u8, "value"u8);
-        round.SampleWrites(services);
+        round.Statistics.SampleWrites(services);
         long before = GC.GetAllocatedBytesForCurrentThread();
-        round.SampleWrites(services);
+        round.Statistics.SampleWrites(services);
         Assert.Equal(before, GC.GetAllocatedBytesForCurrentThread());
     }
 

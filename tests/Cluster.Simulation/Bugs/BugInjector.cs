@@ -166,7 +166,7 @@ internal sealed class BugInjector(SimulationOptions options)
     {
         foreach (var client in replica.Process.Unanswered.Where(static client => !client.IsComplete))
         {
-            if (client.Batch is not { Count: 1, MayBeAppended: false } batch
+            if (client.Batch is not { Count: 1, Attempt.MayBeAppended: false } batch
                 || batch[0].Kind != CommandKind.Set || batch.ReplyTo(0).Kind != ReplyKind.Nil)
                 continue;
             replica.Checker.Replies(batch);
@@ -192,14 +192,14 @@ internal sealed class BugInjector(SimulationOptions options)
                 byte[] bytes = ahead.Bytes.ToArray();
                 bytes.AsSpan(bytes.Length / 2, 8).Clear();
                 return new ArgumentsAhead(ahead.Stamp, bytes);
-            case (SeamBug.RepeatIgnoresPolicy, ForwardRequest { Batch: { MayBeAppended: true, IsExplicit: false } batch }):
+            case (SeamBug.RepeatIgnoresPolicy, ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } batch }):
                 (_policies[batch.Stamp], batch.Policy) = (batch.Policy, WritePolicy.Quorum);
                 break;
-            case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { MayBeAppended: true, IsExplicit: false } batch }):
+            case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } batch }):
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1) };
                 break;
             case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { IsExplicit: false } batch }):
-                batch.MayBeAppended = false;
+                batch.Attempt.MayBeAppended = false;
                 break;
         }
 

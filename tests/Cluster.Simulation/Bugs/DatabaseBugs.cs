@@ -21,14 +21,14 @@ internal sealed class DatabaseBugs(SeamBug bug)
     {
         // The second command finds the collection that the first has left open under the same name.
         if (bug == SeamBug.RunCrossesSelect && batch is [{ Kind: CommandKind.Call }, { Kind: CommandKind.Call }])
-            batch.CommandAt(1).Database = batch[0].Database;
+            batch.Arguments[1].Database = batch[0].Database;
     }
 
     public void Receiving(SimulatedReplica replica, object message)
     {
         switch (bug, message)
         {
-            case (SeamBug.FlushRepeatedOnRetry, ShardInbound { Message: ForwardRequest { Batch: { MayBeAppended: true } batch } })
+            case (SeamBug.FlushRepeatedOnRetry, ShardInbound { Message: ForwardRequest { Batch: { Attempt.MayBeAppended: true } batch } })
                 when batch[0].Kind == CommandKind.FlushAll:
                 batch.Stamp = batch.Stamp with { Sequence = batch.Stamp.Sequence + 1 };
                 break;

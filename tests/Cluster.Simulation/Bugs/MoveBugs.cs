@@ -39,7 +39,7 @@ internal sealed class MoveBugs(SeamBug bug)
             return;
         switch (bug, message is ShardInbound { Message: ForwardRequest forward } ? forward.Batch : message)
         {
-            case (SeamBug.SealBeforeSession, CommandBatch { MayBeAppended: true } batch) when gate.IsSealed:
+            case (SeamBug.SealBeforeSession, CommandBatch { Attempt.MayBeAppended: true } batch) when gate.IsSealed:
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1), Sequence = 1 };
                 break;
             case (SeamBug.DeposedDriverAccepted, CommandBatch batch) when RequestIn(batch) is { Mark.Phase: MovePhase.Filling } request:
@@ -118,7 +118,7 @@ internal sealed class MoveBugs(SeamBug bug)
 
     /// <summary>A large batch arrives in parts.</summary>
     private static bool IsWhole(CommandBatch batch, CommandKind first) =>
-        batch.Count > 0 && batch[0].Kind == first && batch[0].ValueOffset + batch[0].ValueLength <= batch.Arguments.Length;
+        batch.Count > 0 && batch[0].Kind == first && batch[0].ValueOffset + batch[0].ValueLength <= batch.ArgumentBytes;
 
     private MoveGate? GateOf(SimulatedReplica replica) =>
         Includes(bug) && replica.Core is { } core ? _gates.GetValue(core, _ => PrivateState.PartOf<MoveGate>(replica.Host)) : null;

@@ -168,10 +168,11 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             if (batch.ReplyTo(i).Kind is ReplyKind.Error or ReplyKind.Deferred)
                 continue;
             if (batch[i].IsWrite)
-                written = Lsn.Max(written, Lsn.Max(new Lsn(batch[i].AppendedLsn), batch.NewestRecord));
+                written = Lsn.Max(written, Lsn.Max(new Lsn(batch[i].AppendedLsn), batch.Attempt.NewestRecord));
 
             // A retry may get the stored reply of an earlier attempt.
-            bool hasFailedCondition = (batch[i].Kind, batch.ReplyTo(i).Kind) is (CommandKind.Set, ReplyKind.Nil) && !batch.MayBeAppended;
+            bool hasFailedCondition = (batch[i].Kind, batch.ReplyTo(i).Kind) is (CommandKind.Set, ReplyKind.Nil)
+                && !batch.Attempt.MayBeAppended;
             if (hasFailedCondition)
                 shard.Checker.FoundKey(_replica!, BitConverter.ToInt32(batch.Key(i)), arrivedAt);
             if (hasFailedCondition || batch[i] is { Kind: CommandKind.Get or CommandKind.Call, IsWrite: false })

@@ -58,7 +58,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
     {
         var first = Pipeline.Peek().Batch;
         for (int i = 0; i < batch.Count; i++)
-            first.CopyReply(first.Count - batch.Count + i, batch, i);
+            first.Replies.CopyReply(first.Count - batch.Count + i, batch, i);
         batch.Release();
         Chain = 1 + Chain % 100;
         world.Loop.After(first.HasDeferred ? 20_000 : 5, () =>

@@ -36,7 +36,7 @@ internal sealed class SimulatedMover(SimulatedWorld world, NodeProcess process, 
     {
         world.Coverage.CopiesBroken += template.Contains("again", StringComparison.Ordinal) ? 1 : 0;
         world.Coverage.CopiesResumed += template.Contains("keeps the keys", StringComparison.Ordinal) ? 1 : 0;
-        world.Trace(Node, $"{ShardLogger.TextOf(template, fields)}");
+        world.Trace(Node, $"{IShardLogger.TextOf(template, fields)}");
     }
 
     private async Task RunAsync(ShardLayout first, ShardLeadership leadership)

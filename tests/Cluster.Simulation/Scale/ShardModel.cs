@@ -48,7 +48,7 @@ internal sealed class ShardModel : SimulationEvent, IShardMailbox, IShardLogger
     public void Write(Akka.Event.LogLevel level, Exception? cause, string template, params object?[] fields)
     {
         if (level == Akka.Event.LogLevel.ErrorLevel)
-            _world.Fail($"{this}: {ShardLogger.TextOf(template, fields)}", cause);
+            _world.Fail($"{this}: {IShardLogger.TextOf(template, fields)}", cause);
     }
 
     public override string ToString() => $"shard {ShardId.TextOf(Local.Shard)} on {_node.Entry.Name}";

@@ -22,10 +22,10 @@ public sealed class FullDiskTests
             keys.ForEach(key => script.SendWrite(script.Leader.Node, bytes: 20_000, key)());
             Array.ForEach(script.World.Nodes, node => node.Disk.LeaveFree(freeBytes));
             script.Pass(3_000_000);
-            Assert.All(script.Replicas, static replica => Assert.True(replica.Local.Store.IsShortOfSpace));
+            Assert.All(script.Replicas, static replica => Assert.True(replica.Local.Store.Appender.IsShortOfSpace));
 
             keys.ForEach(key => script.Send(script.Leader.Node, script.World.Clients.NewOperation(key, OperationKind.Delete))());
-            script.Until(() => script.Shard.Leader?.Local.Store.RefusesData == false);
+            script.Until(() => script.Shard.Leader?.Local.Store.Appender.RefusesData == false);
             script.Write();
         });
 
@@ -50,8 +50,8 @@ public sealed class FullDiskTests
             }
 
             keys.ForEach(key => script.Send(leader.Node, script.World.Clients.NewOperation(key, OperationKind.Delete))());
-            script.Until(() => Array.TrueForAll(followers, static follower => !follower.Local.Store.IsShortOfSpace));
-            script.Until(() => !script.Leader.Local.Store.RefusesData);
+            script.Until(() => Array.TrueForAll(followers, static follower => !follower.Local.Store.Appender.IsShortOfSpace));
+            script.Until(() => !script.Leader.Local.Store.Appender.RefusesData);
             script.Write();
         });
 

@@ -15,10 +15,10 @@ internal static class MessageText
         Guid id => SimulatedWorld.NameOf(id),
         ShardInbound inbound => $"from {Of(inbound.From)} {Of(inbound.Message)}",
         ShardRequest request => $"{request.Message}",
-        CommandBatch batch => $"[{batch.Count} commands, {batch.Stamp.Id}/{batch.Stamp.Sequence}, retry {batch.MayBeAppended}]",
+        CommandBatch batch => $"[{batch.Count} commands, {batch.Stamp.Id}/{batch.Stamp.Sequence}, retry {batch.Attempt.MayBeAppended}]",
         Enum or Lsn or Term or bool or int or long => $"{value}",
         IShardMessage or PeerUp or PeerBroken => Members(value),
-        ValueType when value.GetType().Namespace == typeof(Pull).Namespace => Members(value),
+        ValueType when value.GetType().Assembly == typeof(Pull).Assembly => Members(value),
         _ => value.GetType().Name,
     };
 

@@ -16,7 +16,7 @@ public sealed class DamagedKeyTests
     {
         using var replica = Filled(1, Segment);
         var (keys, term) = (new SpaceKeys(), replica.Store.Terms.Last.Term);
-        replica.Store.AppendFlushDatabase(term, 1, default, database: 3, space);
+        replica.Store.Appender.AppendFlushDatabase(term, 1, default, database: 3, space);
         for (var i = 0; i < 40; i++)
             replica.Store.AppendPut(term, 1, default, keys.Of(space, [(byte)i]), Encoding.ASCII.GetBytes(ValueOf(5000 + i)));
         Fill(replica, from: 1000);

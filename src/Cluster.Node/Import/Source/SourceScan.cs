@@ -134,10 +134,10 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
     /// <summary>Null if it is gone, or cannot come.</summary>
     private ScannedKey? ReadKey(ByteSource input, SourceNode master, long database, byte[] name, bool hasClock, Inventory found)
     {
-        if (hasClock && RespReply.Read(input).Items is [var seconds, var micros])
+        if (hasClock && input.Reply().Items is [var seconds, var micros])
             _clockOffset += 1000 * seconds.Number + micros.Number / 1000 - Now;
-        long time = Checked(master, RespReply.Read(input)).Number, expiresAt = time < 0 ? 0 : HasExactTimes ? time : Now + time;
-        if (input.Peek(1) is [(byte)'-']) Checked(master, RespReply.Read(input));
+        long time = Checked(master, input.Reply()).Number, expiresAt = time < 0 ? 0 : HasExactTimes ? time : Now + time;
+        if (input.Peek(1) is [(byte)'-']) Checked(master, input.Reply());
         if (input.Line() is not [(byte)'$', .. var digits] || !StrictInteger.TryParse(digits, out long size))
             throw new ImportException($"{master.Address} does not answer DUMP as Redis does");
         if (size < 0) return null;

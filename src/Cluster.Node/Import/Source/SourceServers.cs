@@ -75,7 +75,8 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
         try
         {
             var first = InfoOf(_known[0]);
-            if (first.ContainsKey("sentinel_masters")) throw new ImportException($"{_known[0]} is a sentinel: name its master or a replica");
+            if (first.ContainsKey("sentinel_masters"))
+                throw new ImportException($"{_known[0]} is a sentinel: name its master or a replica");
             if (!IsCluster(_known[0], first)) return [new SourceNode(_known[0], "", first)];
             var nodes = NodesOf(_known[0]);
             _known = [.. _known.Union(nodes.SelectMany(AddressesOf))];

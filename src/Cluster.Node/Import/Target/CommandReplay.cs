@@ -188,7 +188,8 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
         if (command.Name == "evalsha")
             words[1] = _scripts.GetValueOrDefault(arguments.Text(1)) ?? throw new StaleCopyException("the source runs an unknown script");
         words[0] = "EVAL";
-        RunIn(OnlyShardOf(arguments) ?? throw new ImportException("a script of the source has keys in several shards: use --db 0:N"), words);
+        var only = OnlyShardOf(arguments) ?? throw new ImportException("a script of the source has keys in several shards: use --db 0:N");
+        RunIn(only, words);
     }
 
     /// <summary>The source sends these only if they have succeeded, so their conditions need no second look.</summary>

@@ -50,7 +50,7 @@ internal sealed class TargetLink(TargetCluster cluster, RespChannel? channel = n
     {
         try
         {
-            return _channel is null ? null : RespReply.Read(_channel.Input);
+            return _channel is null ? null : _channel.Input.Reply();
         }
         catch (IOException e)
         {

@@ -57,7 +57,7 @@ internal sealed class RespChannel : IDisposable
     public RespReply Ask(params ReadOnlySpan<object> command)
     {
         Write(Encode(command), default);
-        return RespReply.Read(Input);
+        return Input.Reply();
     }
 
     /// <summary>Returns the first line of the reply.</summary>

@@ -13,11 +13,11 @@ internal static class ArchiveCommands
         }
         else if (arguments.Count == 3 && arguments.Is(2, "STATUS"u8))
         {
-            int from = router.Round.LocalLength;
-            var output = router.Round.BeginLocal();
+            int from = router.Round.Plan.LocalLength;
+            var output = router.Round.Plan.BeginLocal();
             output.Text(ArchiveText.Write(backend.Archive));
             output.Flush();
-            router.Round.EndLocal(from);
+            router.Round.Plan.EndLocal(from);
         }
         else if (arguments.Count != 3 || !arguments.Is(2, "SNAPSHOT"u8))
         {

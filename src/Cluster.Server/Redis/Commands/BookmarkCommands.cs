@@ -19,15 +19,15 @@ internal static class BookmarkCommands
         else
         {
             var round = router.Round;
-            round.BeginParts();
+            round.Plan.BeginParts();
             foreach (int shard in router.Session.WrittenOf(router.Map))
             {
                 if (!router.Map.Is(shard, ShardLife.Serving)) continue;
                 int batch = round.NewBatch(shard, readOnly: false, router.Session.Policy);
-                round.AddPart(batch, round.Batch(batch).Add(CommandKind.Bookmark));
+                round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.Bookmark));
             }
 
-            round.EndJoined();
+            round.Plan.EndJoined();
         }
     }
 
@@ -60,7 +60,7 @@ internal static class BookmarkCommands
         }
 
         var round = router.Round;
-        round.BeginParts();
+        round.Plan.BeginParts();
         Span<byte> place = stackalloc byte[24];
         BinaryPrimitives.WriteInt64LittleEndian(place[16..], millis * 1_000);
         for (var rest = arguments[2]; rest.Length > 0;)
@@ -75,10 +75,10 @@ internal static class BookmarkCommands
             BinaryPrimitives.WriteInt64LittleEndian(place[8..], term);
             router.Session.WaitsFor(shard, lsn);
             int batch = round.NewBatch(shard, readOnly: router.KnowsItsPlace(shard), router.Session.Policy);
-            round.AddPart(batch, round.Batch(batch).Add(CommandKind.WaitBookmark, place));
+            round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.WaitBookmark, place));
         }
 
-        round.EndAllOk();
+        round.Plan.EndAllOk();
         // Pipelined reads do not wait for the bookmark. A client must await the reply before a read that depends on it.
     }
 

@@ -24,8 +24,8 @@ internal static class BusyScripts
     public static bool TryReportFunction(CommandRouter router)
     {
         if (router.Backend!.Directory.Scripts.Oldest() is not { Kind: ScriptKind.Function } running) return false;
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.MapHeader(2);
         output.Bulk("running_script"u8);
         output.MapHeader(3);
@@ -41,7 +41,7 @@ internal static class BusyScripts
         output.Bulk("LUA"u8);
         output.MapHeader(0);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
         return true;
     }
 }

@@ -73,8 +73,8 @@ internal static class ClientCommands
     private static void Answer(CommandRouter router, CommandArguments arguments)
     {
         var session = router.Session;
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         if (arguments.Is(1, "ID"u8) && arguments.Count == 2) output.Integer(session.Id);
         else if (arguments.Is(1, "GETNAME"u8) && arguments.Count == 2)
         {
@@ -85,6 +85,6 @@ internal static class ClientCommands
         else if (arguments.Is(1, "LIST"u8)) ClientList.List(ref output, router, arguments);
         else if (!ClientControl.TryAnswer(ref output, router, arguments)) Subcommands.HelpOrRefuse(ref output, "client", arguments);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 }

@@ -30,11 +30,11 @@ internal static class ClusterAdministration
         var session = router.Session;
         if (arguments.Count == 2)
         {
-            int from = router.Round.LocalLength;
-            var output = router.Round.BeginLocal();
+            int from = router.Round.Plan.LocalLength;
+            var output = router.Round.Plan.BeginLocal();
             output.Bulk(session.Policy.Or(router.Services.DefaultPolicy).ToString());
             output.Flush();
-            router.Round.EndLocal(from);
+            router.Round.Plan.EndLocal(from);
             return;
         }
 
@@ -88,6 +88,6 @@ internal static class ClusterAdministration
         Span<byte> id = stackalloc byte[16];
         node.Id.TryWriteBytes(id, bigEndian: true, out _);
         int batch = router.Round.NewBatch(shard, readOnly: false, router.Session.Policy);
-        router.Round.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.Transfer, id));
+        router.Round.Plan.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.Transfer, id));
     }
 }

@@ -15,8 +15,8 @@ internal static class ClusterCommands
             return;
         }
 
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         if (router.Services.Identity == Identity.Standalone && RevealsCluster(arguments))
             output.Error("ERR This instance has cluster support disabled"u8);
         else if (arguments.Is(1, "KEYSLOT"u8) && arguments.Count == 3) output.Integer(HashSlot.Of(arguments[2]));
@@ -28,7 +28,7 @@ internal static class ClusterCommands
         else if (arguments.Is(1, "SHARDS"u8) && arguments.Count == 2) ShardsReply.Write(ref output, router.Services.Topology.Current);
         else Subcommands.HelpOrRefuse(ref output, "cluster", arguments);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     /// <summary>Redis node ids have 40 hexadecimal digits, and some clients check the length.</summary>

@@ -26,10 +26,10 @@ internal static class ClusterSession
 
     private static void New(CommandRouter router)
     {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.Bulk(router.Services.Sessions.NewId());
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 }

@@ -1,7 +1,15 @@
+using System.Collections;
+using System.Collections.Immutable;
 using System.Text;
+using Cluster.Commands.Journals;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Requests;
 using Cluster.Commands.Table;
+using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Server.Redis.PubSub;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -9,9 +17,9 @@ namespace Cluster.Server.Redis.Commands;
 /// Routes a connection's commands. Each gets an immediate reply or entries in the round's batches. There is one batch per shard, plus one
 /// for READONLY reads.
 /// </summary>
-internal sealed partial class CommandRouter(RespServices services, ClientSession session)
+internal sealed class CommandRouter(RespServices services, ClientSession session)
 {
-    private const int None = -1;
+    public const int None = -1;
 
     /// <summary>
     /// A batch is one write of the connection's session. Its replies must fit in a session entry, and a connection may have at most 64
@@ -19,21 +27,84 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// </summary>
     private const int BatchCommandsMax = 128;
 
+    public const string CrossShard =
+        "CROSSSLOT Keys in request don't belong to the same shard: give them a common {tag}, or see cluster reshard --standalone";
+
     // Batch of the current round by 2 × shard + (READONLY read ? 1 : 0); back to None when the round ends.
     private int[] _batchOf = [];
+
     private ReplyRound _round = null!;
 
     // Set while a transaction's commands are collected. Its shard is None before the first key.
     private bool _collecting;
+
     private int _collectedShard;
     private string? _collectedRefusal;
     private User _collectedUser = null!;
+
+    private int FindBatch(int shard, bool read)
+    {
+        if (_collecting)
+        {
+            if (_collectedShard == None)
+            {
+                _collectedShard = shard;
+                _round.NewBatch(shard, readOnly: false, session.Policy);
+            }
+
+            if (shard != _collectedShard) _collectedRefusal ??= CrossShard;
+            return 0;
+        }
+
+        Order.HasWrites |= !read;
+        if (!read) session.Writes(shard);
+        if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
+        if (!read && IsNamed) return NamedBatch(shard);
+        // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
+        bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
+            && ShowsBookmark(shard)
+            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
+        ref int batch = ref _batchOf[Entry(shard, readOnly)];
+        if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
+        batch = _round.NewBatch(shard, readOnly, session.Policy);
+        _round.Batch(batch).Session = session.Repeatable;
+        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Level >= FeatureLevels.PeerRequests;
+        session.HasUsedShards = true;
+        if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
+        return batch;
+    }
+
+    private List<int> _keys = [];
+    private NamedWrite _named;
+    private int _namedBatch = None;
+    private (int Database, int Slot) _namedKey;
 
     public RespServices Services => services;
 
     public ClientSession Session => session;
 
     public ReplyRound Round => _round;
+
+    public KeyRouter Keys => field ??= new(this);
+
+    public CommandOrder Order => field ??= new(this);
+
+    /// <summary>Other threads use it, so it is made only once.</summary>
+    public ClientWaits Waits => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
+    /// <summary>The queued commands of a transaction are being routed.</summary>
+    public bool IsCollecting => _collecting;
+
+    /// <summary>The shard of the transaction that is being routed. Null before its first key.</summary>
+    public int? CollectedShard => _collectedShard == None ? null : _collectedShard;
+
+    /// <summary>The user that the current command runs as.</summary>
+    public User User => _collecting ? _collectedUser : session.User;
+
+    /// <summary>The list that <see cref="KeysOf"/> fills. All parts of the router share it, so that a command allocates none.</summary>
+    public List<int> KeyIndexes => _keys;
+
+    private CommandAdmission Admission => new(this);
 
     /// <summary>Null until the connection's first MULTI or WATCH.</summary>
     public ClientTransaction? Transaction { get; set; }
@@ -75,42 +146,35 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         var open = Transaction is { IsOpen: true } ? Transaction : null;
         Database = open?.Database ?? session.Database;
         session.LastCommand = named?.Number ?? -1;
-        if (spec is null) Unknown(arguments);
-        else if (spec.Arity == 2 && arguments.Count == 3 && TryAnswerHttp(arguments)) return;
-        else if (!session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) Fail("NOAUTH Authentication required."u8);
-        else if (!spec.Accepts(arguments.Count)) FailArity(spec);
-        else if (named is null) Fail($"ERR unknown subcommand '{arguments.Text(1)}'. Try {spec.Name.ToUpperInvariant()} HELP.");
-        // The subcommands of CLUSTER explain their arguments in errors of their own.
-        else if (named != spec && !named.Accepts(arguments.Count) && named.Group != CommandGroup.Cluster) FailArity(named);
-        else if (session.User.Restrictions is { } restrictions && restrictions.Check(spec, arguments, _keys, Database) is { } denial)
-            Deny(denial, arguments);
-        else if (NamesReservedKey(spec, arguments)) Fail("ERR the key begins with the reserved prefix of system keys"u8);
-        else if (IsDatabaseMissing(session.LacksDatabase) && open is null && named.NeedsDatabase) FailWithoutDatabase(spec);
-        else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
-        else if (Backend is null && !RunsWhileLoading(spec, named)) FailLoading(spec);
-        else if (services.BeginsReadOnly && RoleReplies.RefusalOfWrite(this, named) is { } refusal) Fail(refusal);
-        else if (BusyScripts.RefusalOf(this, spec, arguments) is { } busy) FailBusy(spec, busy);
-        // The shard judges the others. A change of functions must not fail on only some shards.
-        else if (named.AddsData && (open is not null || spec.Name == "function") && Backend!.Directory.Shares.IsFull)
-            Fail(MemoryRules.Full);
-        else if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
+        if (spec is { Arity: 2 } && arguments.Count == 3 && Admission.TryAnswerHttp(arguments)) return;
+        if (Admission.Admits(spec, named, arguments, isQueued: open is not null))
         {
-            session.Counts[named].Calls++;
-            _round.Executes(named, arguments);
-            if (named.IsAudited) services.Audit.Command(session, named, arguments);
-            if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
-            else spec.Handler(this, arguments);
-            Observe(spec, arguments);
-            // A named write is never deferred, so it would pass a deferred read before it.
-            if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
-            return;
+            if (open is null || (spec.Traits & CommandTraits.EndsQueueing) != 0)
+            {
+                Run(spec, named, arguments);
+                return;
+            }
+
+            if (TryQueue(open, spec, named, arguments)) return;
         }
-        else if (TryQueue(open, spec, named, arguments)) return;
+
         if (spec is not null) session.Counts[named ?? spec].Rejected++;
         session.LacksDatabase |= ConnectionCommands.DatabaseOf(arguments) is { } refused && refused != session.Database;
         EndCachingChoice(spec);
         if (open is { IsOpen: true }) open.IsBroken = true;
         else if (spec is { IsWrite: true }) session.NextWrite = default; // or the write after it would be taken for a retry
+    }
+
+    private void Run(CommandSpec spec, CommandSpec named, CommandArguments arguments)
+    {
+        session.Counts[named].Calls++;
+        _round.Statistics.Executes(named, arguments);
+        if (named.IsAudited) services.Audit.Command(session, named, arguments);
+        if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
+        else spec.Handler(this, arguments);
+        Observe(spec, arguments);
+        // A named write is never deferred, so it would pass a deferred read before it.
+        if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
     }
 
     /// <summary>
@@ -127,21 +191,16 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         bool lacksDatabase = session.LacksDatabase, postpones = false;
         try
         {
-            for (int i = 0; i < transaction.Count && commands.LocalLength <= ClientTransaction.BytesMax; i++)
+            for (int i = 0; i < transaction.Count && commands.Plan.LocalLength <= ClientTransaction.BytesMax; i++)
             {
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
                 Database = QueuedDatabase(transaction, i);
-                if (_collectedUser.Restrictions?.Check(spec, arguments, _keys, Database) is { } denial)
-                {
-                    Deny(denial, arguments);
-                    continue;
-                }
-
+                if (!Admission.Permits(_collectedUser, spec, arguments, Database)) continue;
                 var named = spec.Resolve(arguments)!;
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
                 if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Databases;
-                if (IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) FailWithoutDatabase(spec);
+                if (Admission.IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) Admission.FailWithoutDatabase(spec);
                 else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones))
                     PostponedCommands.Add(this, i, ref _collectedUser);
                 else spec.Handler(this, arguments);
@@ -169,9 +228,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         (_round, Backend, _collecting) = (ReplyRound.RentNested(output.Protocol), services.Backend, true);
         FollowMap();
         var spec = CommandTable.Find(arguments[0])!;
-        if (session.User.Restrictions?.Check(spec, arguments, _keys, session.Database) is { } denial) Deny(denial, arguments);
-        else spec.Handler(this, arguments);
-        _round.WriteAll(ref output);
+        if (Admission.Permits(session.User, spec, arguments, session.Database)) spec.Handler(this, arguments);
+        _round.Writer.WriteAll(ref output);
         _round.ReturnNested();
         EndCachingChoice(null);
     }
@@ -179,7 +237,7 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// <summary>False if the command is answered with an error.</summary>
     private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandSpec named, CommandArguments arguments)
     {
-        if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !IsOneShardEnough(spec))
+        if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !Admission.IsOneShardEnough(spec))
             Fail("ERR Command not allowed inside a transaction"u8);
         else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
         else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
@@ -195,20 +253,20 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
 
     public void Fail(string error)
     {
-        int from = _round.LocalLength;
-        var output = _round.BeginLocal();
+        int from = _round.Plan.LocalLength;
+        var output = _round.Plan.BeginLocal();
         output.Error(error);
         output.Flush();
-        _round.EndLocal(from);
+        _round.Plan.EndLocal(from);
     }
 
     public void Fail(ReadOnlySpan<byte> error)
     {
-        int from = _round.LocalLength;
-        var output = _round.BeginLocal();
+        int from = _round.Plan.LocalLength;
+        var output = _round.Plan.BeginLocal();
         output.Error(error);
         output.Flush();
-        _round.EndLocal(from);
+        _round.Plan.EndLocal(from);
     }
 
     /// <summary>For a command that needs several shards. One Redis would run it, so its transaction must not run without it.</summary>
@@ -223,20 +281,20 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
     /// <summary>Adds an immediate, RESP-encoded reply.</summary>
     public void Local(ReadOnlySpan<byte> resp)
     {
-        int from = _round.LocalLength;
-        var output = _round.BeginLocal();
+        int from = _round.Plan.LocalLength;
+        var output = _round.Plan.BeginLocal();
         output.Raw(resp);
         output.Flush();
-        _round.EndLocal(from);
+        _round.Plan.EndLocal(from);
     }
 
     public void Answer(LocalHandler handler, CommandArguments arguments)
     {
-        int from = _round.LocalLength;
-        var output = _round.BeginLocal();
+        int from = _round.Plan.LocalLength;
+        var output = _round.Plan.BeginLocal();
         handler(ref output, this, arguments);
         output.Flush();
-        _round.EndLocal(from);
+        _round.Plan.EndLocal(from);
     }
 
     public int ShardOf(ReadOnlySpan<byte> key) => ShardOf(Database, key);
@@ -255,37 +313,8 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         return batch;
     }
 
-    private int FindBatch(int shard, bool read)
-    {
-        if (_collecting)
-        {
-            if (_collectedShard == None)
-            {
-                _collectedShard = shard;
-                _round.NewBatch(shard, readOnly: false, session.Policy);
-            }
-
-            if (shard != _collectedShard) _collectedRefusal ??= CrossShard;
-            return 0;
-        }
-
-        _hasWrites |= !read;
-        if (!read) session.Writes(shard);
-        if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
-        if (!read && IsNamed) return NamedBatch(shard);
-        // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
-        bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
-            && ShowsBookmark(shard)
-            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
-        ref int batch = ref _batchOf[Entry(shard, readOnly)];
-        if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
-        batch = _round.NewBatch(shard, readOnly, session.Policy);
-        _round.Batch(batch).Session = session.Repeatable;
-        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Level >= FeatureLevels.PeerRequests;
-        session.HasUsedShards = true;
-        if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
-        return batch;
-    }
+    /// <summary>The shard's next command begins a new batch.</summary>
+    public void EndBatchOf(int shard) => _batchOf[Entry(shard, readOnly: false)] = None;
 
     /// <summary>
     /// Whether the local replica has a valid position. While it waits for a resync, the leader serves bookmark clients instead.
@@ -312,67 +341,177 @@ internal sealed partial class CommandRouter(RespServices services, ClientSession
         return true;
     }
 
-    private void FailArity(CommandSpec spec)
-    {
-        string reason = $"wrong number of arguments for '{spec.Name}' command";
-        if (spec.Name == "exec") TransactionCommands.Abort(this, reason);
-        else Fail("ERR " + reason);
-    }
-
     /// <summary>A queued SELECT that will be refused does not move the commands after it.</summary>
-    private int QueuedDatabase(ClientTransaction transaction, int index) =>
+    public int QueuedDatabase(ClientTransaction transaction, int index) =>
         services.PredatesDatabases && session.Database == 0 ? 0 : transaction.DatabaseOf(index);
 
-    /// <summary>Its SELECT was refused, or was accepted while the node started although the feature level does not allow it.</summary>
-    private bool IsDatabaseMissing(bool wasRefused) =>
-        (wasRefused && !services.PredatesDatabases) || (Database != 0 && Database >= services.Databases);
+    private static int Entry(int shard, bool readOnly) => 2 * shard + (readOnly ? 1 : 0);
 
-    private void FailWithoutDatabase(CommandSpec spec)
+    /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
+    public List<int> KeysOf(CommandInfo command, CommandArguments arguments)
     {
-        if (spec.Name == "watch") (Transaction ??= new ClientTransaction()).HasFailedWatch = true;
-        Fail(services.Databases == 1
-            ? "ERR this connection has selected a database that does not exist: there is only database 0, so send SELECT 0"u8
-            : "ERR this connection has selected a database that does not exist or is not allowed: SELECT one from 0 to 15"u8);
+        if (_keys.Capacity > 1024 && arguments.Count < 1024) _keys = [];
+        return command.Keys.Find(arguments, _keys);
     }
 
-    private void FailBusy(CommandSpec spec, string error)
+    /// <summary>Replies with an error and returns false while older nodes may be part of the cluster.</summary>
+    public bool TryLevel(int level)
     {
-        if (spec.Name == "exec") TransactionCommands.Abort(this, error);
-        else Fail(error);
+        if (services.Topology.Level >= level) return true;
+        Fail($"ERR this command needs feature level {level}: upgrade all nodes and run `cluster level raise`");
+        return false;
     }
 
-    private void FailLoading(CommandSpec spec)
+    /// <summary>
+    /// The batch that has the current command's earlier keys of the shard, which its tag shows. The others must join them however full it
+    /// is, or another client's write could fall between them. Reads take no room in a session.
+    /// </summary>
+    public int JoinedBatch(int shard)
     {
-        if (spec.Name == "watch") (Transaction ??= new ClientTransaction()).HasFailedWatch = true;
-        if ((spec.Traits & CommandTraits.Write) != 0) services.Metrics.FailedWrites.Count("LOADING"u8);
-        Fail(services.Loading);
-        // Libraries restore their subscriptions after a reconnect, but not after an error.
-        session.Closing |= spec.Name is "subscribe" or "psubscribe" or "ssubscribe";
+        if (_collecting) return None;
+        foreach (int batch in _batchOf.AsSpan(Entry(shard, readOnly: false), 2))
+            if (batch != None && _round.Batch(batch).OwnerTag == _round.Commands + 1) return batch;
+        return None;
     }
 
-    /// <summary>Tells an HTTP client where the HTTP port is, and closes the connection before its headers.</summary>
-    private bool TryAnswerHttp(CommandArguments line)
+    /// <summary>Whether CLUSTER SESSION named the current command.</summary>
+    public bool IsNamed => _named.IsPresent;
+
+    /// <summary>
+    /// Assigns the pending session and sequence, if any, to the current command. Shards order writes by sequence only within a session.
+    /// So this write gets its own batch, starts after all earlier replies, and later commands wait for its reply.
+    /// </summary>
+    public void BeginNamed()
     {
-        if (!line.Is(0, "GET"u8) || !line[2].SequenceEqual("HTTP/1.1"u8) || services.Ports() is not { } ports) return false;
-        Local(ports.Misdirected());
-        session.Closing = true;
+        _named = session.NextWrite;
+        session.NextWrite = default;
+    }
+
+    public void EndNamed()
+    {
+        if (!IsNamed) return;
+        _named = default;
+        _namedBatch = None;
+        _round.SealUntilAnswered();
+    }
+
+    public void FailNamed() => Fail("CROSSSLOT nothing was applied: a session write must have keys, all in one shard"u8);
+
+    private void ExecuteNamed(CommandSpec spec, CommandArguments arguments)
+    {
+        BeginNamed();
+        if (KeysOf(spec, arguments) is { Count: > 0 } keys && Keys.AreOfOneShard(keys, arguments)) spec.Handler(this, arguments);
+        else FailNamed();
+        EndNamed();
+    }
+
+    /// <summary>It may be the retry of a write that a retired shard has applied, so it asks that one first.</summary>
+    private int NamedBatch(int shard)
+    {
+        if (_namedBatch != None) return _namedBatch;
+        if (Map[shard].Keys.Owns(_namedKey.Database, _namedKey.Slot)) shard = Map.OldestShardOf(_namedKey.Database, _namedKey.Slot);
+        _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
+        _round.Batch(_namedBatch).NameWrite(_named);
+        return _namedBatch;
+    }
+
+    /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
+    /// <remarks>The slot map describes only database 0.</remarks>
+    private bool Redirects =>
+        Database == 0 && !session.IsNeverRedirected && (services.Routing == Routing.Redirect || session.IsNamedPerNode)
+        && services.Identity == Identity.Cluster;
+
+    public bool Leads(int shard) => Backend!.Directory[shard].Leadership.Leader == services.NodeId;
+
+    /// <summary>
+    /// With <see cref="Redirects"/>: answers MOVED and returns true if another node leads the key's shard. While no leader is
+    /// known the command is forwarded like any other, and waits: a MOVED to a node that refuses it would send the client in a loop.
+    /// </summary>
+    public bool Redirected(ReadOnlySpan<byte> key, bool read)
+    {
+        // A transaction's keys were checked when its commands were queued.
+        if (!Redirects || _collecting) return false;
+        int slot = HashSlot.Of(key);
+        var cell = Backend!.Directory[ShardOf(key)];
+        if (read && session.ReadOnly && cell.HasLocalReplica) return false;
+        if (cell.Leadership.Leader is not { } leader || leader == services.NodeId) return false;
+        if (services.Topology.Current.Find(leader) is not { } node) return false;
+        Fail($"MOVED {slot} {node.Resp}");
         return true;
     }
 
-    private void Unknown(CommandArguments arguments)
+    /// <summary>For a command whose arguments are all keys. Keys of several shards have no common leader and are forwarded.</summary>
+    public bool RedirectedAll(CommandArguments arguments, bool read)
     {
-        // A web page can make a browser send a request to this port. The lines of its body must not run as commands.
-        if (arguments.Is(0, "POST"u8) || (arguments[0].Length >= 5 && Ascii.EqualsIgnoreCase(arguments[0][..5], "HOST:"u8)))
-        {
-            services.Metrics.ProtocolError();
-            session.Closing = true;
-            return;
-        }
-
-        var text = new StringBuilder($"ERR unknown command '{arguments.Text(0)}', with args beginning with: ");
-        for (int i = 1; i < arguments.Count && text.Length < 256; i++) text.Append('\'').Append(arguments.Text(i)).Append("' ");
-        Fail(text.ToString());
+        if (!Redirects) return false;
+        int shard = ShardOf(arguments[1]);
+        for (int i = 2; i < arguments.Count; i++)
+            if (ShardOf(arguments[i]) != shard) return false;
+        return Redirected(arguments[1], read);
     }
 
-    private static int Entry(int shard, bool readOnly) => 2 * shard + (readOnly ? 1 : 0);
+    /// <summary>A transaction follows its first key. A key of another shard is not redirected: EXEC answers CROSSSLOT.</summary>
+    public bool IsOfTransactionShard(ClientTransaction transaction, ReadOnlySpan<byte> key)
+    {
+        int shard = ShardOf(key);
+        if (transaction.Watches.Count > 0) return shard == ShardOf(transaction.Watches[0].Database, transaction.Watches[0].Key);
+        return !transaction.IsOpen || shard == (transaction.FirstShard ??= shard);
+    }
+
+    private bool RedirectedQueued(ClientTransaction transaction, ReadOnlySpan<byte> key) =>
+        Redirects && IsOfTransactionShard(transaction, key) && Redirected(key, read: false);
+
+    /// <summary>In RESP2 a subscriber cannot tell replies from messages, so it may send only a few commands.</summary>
+    public bool IsInSubscriberMode => session.Protocol == 2 && session.Connection is { IsSubscribed: true };
+
+    /// <summary>Adds a command that runs when its reply is due.</summary>
+    public void Late(LateHandler handler, CommandArguments arguments) =>
+        _round.Plan.AddLate(handler, new LateCall(arguments, session, services.Sentinel?.Events ?? Backend!.Router.Broker, _collecting));
+
+    public void ChangeSubscriptions(LateHandler handler, CommandArguments arguments)
+    {
+        Order.NoteSubscriptionChange();
+        _round.ChangesSubscriptions = !_collecting;
+        Late(handler, arguments);
+    }
+
+    /// <summary>Called after a command's handler, before its round is submitted.</summary>
+    private void Observe(CommandSpec spec, CommandArguments arguments)
+    {
+        if (services.Monitors.HasAny) services.Monitors.Show(session, _collecting ? Database : session.Database, spec, arguments);
+        if (session.Tracker is { } tracker) Track(tracker, spec, arguments);
+    }
+
+    /// <summary>Only its shard knows what a script reads. Returns true if the shard must report that.</summary>
+    public bool TracksScript(DataCommand command)
+    {
+        if (session.Tracker is not { TracksReads: true } tracker || command is not { Group: CommandGroup.Scripting, Keys.IsMovable: true })
+            return false;
+        services.Tracking.ExpectReads(tracker, IsNamed ? _named.Session : Guid.Empty);
+        return true;
+    }
+
+    private void Track(Tracker tracker, CommandSpec spec, CommandArguments arguments)
+    {
+        // The reply of a blocked read may follow its invalidation, so it cannot be cached.
+        if (tracker.TracksReads && (spec.Traits & CommandTraits.ReadOnly) != 0 && spec.Group != CommandGroup.Scripting && !_round.Blocks)
+            foreach (int key in KeysOf(spec, arguments)) services.Tracking.Remember(tracker, arguments[key]);
+        EndCachingChoice(spec);
+    }
+
+    /// <summary>CLIENT CACHING holds for the next command or transaction, even if that is rejected.</summary>
+    private void EndCachingChoice(CommandSpec? spec)
+    {
+        if (session.Tracker is { } tracker && Transaction is not { IsOpen: true } && spec?.Name != "client") tracker.IsReversed = false;
+    }
+
+    /// <summary>Takes the node's map if no command is in flight. Otherwise the next command waits for that.</summary>
+    private void FollowMap()
+    {
+        var newest = services.Backend?.Router.Map;
+        Order.IsMapBehind = Map is not null && Order.HasCommands && newest!.Stage != Map.Stage;
+        if (newest == Map || Order.IsMapBehind) return;
+        if (Map is not null) session.FollowWrites(newest!);
+        Map = newest!;
+    }
 }

@@ -132,14 +132,14 @@ internal static class CommandTable
 
     private static void Memory(CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Is(1, "USAGE"u8)) router.Call(ObjectCommands.MemoryUsage, arguments);
+        if (arguments.Is(1, "USAGE"u8)) router.Keys.Call(ObjectCommands.MemoryUsage, arguments);
         else router.Answer(MemoryCommand.Answer, arguments);
     }
 
     private static CommandHandler HandlerOf(DataCommand command) =>
-        command.Parser is { } parse ? (router, arguments) => router.Request(parse(arguments), command, arguments)
-        : command.HasAny(Blocking) ? (router, arguments) => router.CallOrBlock(command, arguments)
-        : (router, arguments) => router.Call(command, arguments);
+        command.Parser is { } parse ? (router, arguments) => router.Keys.Request(parse(arguments), command, arguments)
+        : command.HasAny(Blocking) ? (router, arguments) => router.Waits.CallOrBlock(command, arguments)
+        : (router, arguments) => router.Keys.Call(command, arguments);
 
     private static CommandSpec[] Numbered(CommandSpec[] commands)
     {

@@ -15,11 +15,11 @@ internal static class ConnectionCommands
 
     public static void Echo(CommandRouter router, CommandArguments arguments)
     {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.Bulk(arguments[1]);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     /// <summary>HELLO [version [AUTH user password] [SETNAME name]]: the new version holds from this reply on.</summary>
@@ -114,8 +114,8 @@ internal static class ConnectionCommands
 
     private static void Describe(CommandRouter router, int protocol)
     {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal(protocol);
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal(protocol);
         output.MapHeader(7);
         output.Bulk("server"u8);
         output.Bulk("redis"u8);
@@ -132,7 +132,7 @@ internal static class ConnectionCommands
         output.Bulk("modules"u8);
         output.ArrayHeader(0);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     public static void Select(CommandRouter router, CommandArguments arguments)

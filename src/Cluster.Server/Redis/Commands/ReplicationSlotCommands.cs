@@ -65,7 +65,7 @@ internal static class ReplicationSlotCommands
         Span<byte> value = stackalloc byte[SlotCommand.Bytes];
         command.Write(value);
         int batch = router.Round.NewBatch(shard, readOnly: false, router.Session.Policy);
-        router.Round.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.ReplicationSlot, arguments[4], value));
+        router.Round.Plan.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.ReplicationSlot, arguments[4], value));
     }
 
     /// <summary>Replies with one map per slot, with the fields of /api/slots.</summary>
@@ -79,8 +79,8 @@ internal static class ReplicationSlotCommands
             return;
         }
 
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         var slots = new List<(int Shard, SlotStatus Standing)>();
         foreach (int shard in backend.Router.Map.Running)
             if (only < 0 || shard == only)
@@ -88,7 +88,7 @@ internal static class ReplicationSlotCommands
         output.ArrayHeader(slots.Count);
         foreach (var (shard, standing) in slots) Write(ref output, shard, standing);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     private static void Write(ref RespOutput output, int shard, SlotStatus standing)

@@ -22,7 +22,7 @@ internal static class ResetCommand
 
     private static void Answer(in LateCall call, ref RespOutput output)
     {
-        call.Connection.WritePushes(ref output);
+        call.Connection.Writer.WritePushes(ref output);
         output.Simple("RESET"u8);
     }
 }

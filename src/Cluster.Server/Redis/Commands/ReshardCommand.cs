@@ -23,7 +23,7 @@ internal static class ReshardCommand
         {
             int batch = router.Round.NewBatch(ShardId.Meta, readOnly: false, router.Session.Policy);
             move ??= map.IsMoving ? map.Moves : map.Moves + 1;
-            router.Round.AddSingle(batch, AdminRequest.AddTo(router.Round.Batch(batch), verb, Guid.Empty, move.Value, wish.Write));
+            router.Round.Plan.AddSingle(batch, AdminRequest.AddTo(router.Round.Batch(batch), verb, Guid.Empty, move.Value, wish.Write));
         }
     }
 

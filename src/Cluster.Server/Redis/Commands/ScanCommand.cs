@@ -10,7 +10,7 @@ internal static class ScanCommand
 {
     public static void Scan(CommandRouter router, CommandArguments arguments)
     {
-        if (router.TryCollect(WholeShardCommands.Scan, arguments)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.Scan, arguments)) return;
         var error = KeyScan.Parse(arguments, out var scan);
         var given = ScanCursor.Of(scan.Cursor, router.Map.Shards.Length);
         if (given.Shard >= router.Map.Shards.Length) error = KeyScan.InvalidCursor;
@@ -36,6 +36,7 @@ internal static class ScanCommand
         var only = pattern == 0 || arguments[pattern] is [(byte)'*'] ? default : arguments[pattern];
         router.Round.ArgumentBytes += only.Length;
         int index = router.Round.Batch(batch).AddScan(cursor, scan.Count, only, scan.Type);
-        router.Round.AddScan(batch, index, cursor.Scope, afterShard, new NameFilter(pattern > 0 && arguments[pattern].IsEmpty, scan.Slot));
+        router.Round.Plan.AddScan(
+            batch, index, cursor.Scope, afterShard, new NameFilter(pattern > 0 && arguments[pattern].IsEmpty, scan.Slot));
     }
 }

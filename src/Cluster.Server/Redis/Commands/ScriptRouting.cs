@@ -26,16 +26,16 @@ internal static class ScriptRouting
 
     private static void Eval(CommandRouter router, DataCommand command, CommandArguments arguments)
     {
-        if (Remember(router, arguments[1]) is not null) router.Call(command, arguments);
+        if (Remember(router, arguments[1]) is not null) router.Keys.Call(command, arguments);
     }
 
     private static void EvalSha(CommandRouter router, DataCommand byHash, DataCommand bySource, CommandArguments arguments)
     {
         if (!router.TryLevel(FeatureLevels.Collections)) return;
         var script = Find(router.Services, arguments[1]);
-        if (script is null || IsStored(router, script, HasOneCopy(router) ? router.Map.First : router.ShardOfCall(byHash, arguments)))
+        if (script is null || IsStored(router, script, HasOneCopy(router) ? router.Map.First : router.Keys.ShardOfCall(byHash, arguments)))
         {
-            router.Call(byHash, arguments);
+            router.Keys.Call(byHash, arguments);
             return;
         }
 
@@ -57,13 +57,13 @@ internal static class ScriptRouting
         && router.Services.Topology.RequiredLevel <= router.Services.Topology.Level;
 
     private static bool Store(CommandRouter router, CommandArguments arguments, bool needsAll) =>
-        router.CallShards(HasOneCopy(router) ? [router.Map.First] : router.Map.Serving, arguments, writes: true, needsAll);
+        router.Keys.CallShards(HasOneCopy(router) ? [router.Map.First] : router.Map.Serving, arguments, writes: true, needsAll);
 
     private static void Script(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Is(1, "LOAD"u8) && arguments.Count == 3) Load(router, arguments);
         else if (arguments.Is(1, "EXISTS"u8) && arguments.Count > 2) Exists(router, arguments);
-        else if (arguments.Is(1, "KILL"u8)) router.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
+        else if (arguments.Is(1, "KILL"u8)) router.Keys.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
         else if (arguments.Is(1, "SHOW"u8) && Find(router.Services, arguments[2]) is { } known)
             router.Answer((ref output, _, _) => output.Bulk(known.Source), arguments);
         else if (arguments.Is(1, "DEBUG"u8) && arguments.Count == 3)
@@ -89,7 +89,7 @@ internal static class ScriptRouting
     private static void Function(CommandRouter router, CommandArguments arguments)
     {
         if (FunctionChange.IsOne(arguments)) FunctionChange.Begin(router, arguments);
-        else if (arguments.Is(1, "KILL"u8)) router.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
+        else if (arguments.Is(1, "KILL"u8)) router.Keys.CallShards(router.Map.Serving, arguments, writes: false, needsAll: false);
         else if (arguments.Count != 2 || !arguments.Is(1, "STATS"u8) || !BusyScripts.TryReportFunction(router))
             HelpOrCall(router, ScriptCommands.Function, arguments);
     }
@@ -99,15 +99,15 @@ internal static class ScriptRouting
     {
         if (!arguments.Is(1, "HELP"u8))
         {
-            router.Call(command, arguments);
+            router.Keys.Call(command, arguments);
             return;
         }
 
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         Subcommands.HelpOrRefuse(ref output, command.Name, arguments);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     /// <summary>This node can serve the script even for a shard that fails to store it, so one shard's success is enough.</summary>
@@ -135,7 +135,7 @@ internal static class ScriptRouting
     {
         try
         {
-            router.Call(command, Rewritten.Arguments);
+            router.Keys.Call(command, Rewritten.Arguments);
         }
         finally
         {

@@ -7,9 +7,9 @@ internal static class ShardWideCommands
 
     public static void Size(CommandRouter router, CommandArguments arguments)
     {
-        if (router.TryCollect(WholeShardCommands.Size, arguments)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.Size, arguments)) return;
         PerShard(router, CommandKind.Count, read: true, onlyLed: router.Session.CountsPerNode);
-        router.Round.EndCount(router.Session.CountsPerNode ? router.Leads : null);
+        router.Round.Plan.EndCount(router.Session.CountsPerNode ? router.Leads : null);
         // A count that is repeated after the seal must not see the later commands.
         if (router.Map.IsMoving) router.Round.SealUntilAnswered();
     }
@@ -17,7 +17,7 @@ internal static class ShardWideCommands
     /// <summary>FLUSHALL and FLUSHDB write one record per shard whatever its size, so ASYNC and SYNC are the same.</summary>
     public static void FlushAll(CommandRouter router, CommandArguments arguments)
     {
-        if (router.TryCollect(WholeShardCommands.FlushAll, arguments)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.FlushAll, arguments)) return;
         if (!WholeShardCommands.IsValidFlush(arguments))
         {
             router.Fail("ERR syntax error"u8);
@@ -26,12 +26,12 @@ internal static class ShardWideCommands
 
         var flags = arguments.Is(0, "FLUSHDB"u8) ? CommandFlags.OneDatabase : CommandFlags.None;
         PerShard(router, CommandKind.FlushAll, read: false, onlyLed: false, flags);
-        router.Round.EndAllOk();
+        router.Round.Plan.EndAllOk();
     }
 
     public static void Keys(CommandRouter router, CommandArguments arguments)
     {
-        if (router.TryCollect(WholeShardCommands.Keys, arguments)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.Keys, arguments)) return;
         router.Round.AddKeys(router.Database, arguments[1], new ScanRoute(router).AllShards(), KeysTimeMax);
     }
 
@@ -56,19 +56,19 @@ internal static class ShardWideCommands
 
     public static void RandomKey(CommandRouter router, CommandArguments arguments)
     {
-        if (router.TryCollect(WholeShardCommands.RandomKey, arguments) || !router.TryLevel(FeatureLevels.Collections)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.RandomKey, arguments) || !router.TryLevel(FeatureLevels.Collections)) return;
         var round = router.Round;
-        round.BeginParts();
+        round.Plan.BeginParts();
         foreach (int shard in router.Map.Serving)
         {
             if (!HasDatabase(router, shard)) continue;
             int batch = router.BatchFor(shard, read: true);
             round.ArgumentBytes += 2 * RespLimits.KeyOverheadBytes;
-            round.AddPart(batch, round.Batch(batch).Add(CommandKind.Count));
-            round.AddPart(batch, round.Batch(batch).AddCall(arguments, writes: false, round.Protocol));
+            round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.Count));
+            round.Plan.AddPart(batch, round.Batch(batch).AddCall(arguments, writes: false, round.Protocol));
         }
 
-        round.EndRandomKey();
+        round.Plan.EndRandomKey();
     }
 
     private static bool HasDatabase(CommandRouter router, int shard) => router.Map[shard].Keys.Has(router.Database);
@@ -77,13 +77,13 @@ internal static class ShardWideCommands
     {
         bool isForAll = kind == CommandKind.FlushAll && flags != CommandFlags.OneDatabase;
         var round = router.Round;
-        round.BeginParts();
+        round.Plan.BeginParts();
         foreach (int shard in router.Map.Serving)
         {
             if ((onlyLed && !router.Leads(shard)) || !(isForAll || HasDatabase(router, shard))) continue;
             int batch = router.BatchFor(shard, read);
             round.ArgumentBytes += RespLimits.KeyOverheadBytes;
-            round.AddPart(batch, round.Batch(batch).Add(kind, flags: flags));
+            round.Plan.AddPart(batch, round.Batch(batch).Add(kind, flags: flags));
         }
     }
 }

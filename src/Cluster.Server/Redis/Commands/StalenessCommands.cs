@@ -25,25 +25,25 @@ internal static class StalenessCommands
         }
 
         var round = router.Round;
-        round.BeginParts();
+        round.Plan.BeginParts();
         foreach (int shard in arguments.Count == 3 ? [router.ShardOf(arguments[2])] : router.Map.Serving)
         {
             int batch = round.NewBatch(shard, readOnly: true, router.Session.Policy);
-            round.AddPart(batch, round.Batch(batch).Add(CommandKind.Staleness));
+            round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.Staleness));
         }
 
-        round.EndJoined();
+        round.Plan.EndJoined();
     }
 
     public static void Max(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count == 2)
         {
-            int from = router.Round.LocalLength;
-            var output = router.Round.BeginLocal();
+            int from = router.Round.Plan.LocalLength;
+            var output = router.Round.Plan.BeginLocal();
             output.Integer((long)router.Session.MaxStaleness.TotalMilliseconds);
             output.Flush();
-            router.Round.EndLocal(from);
+            router.Round.Plan.EndLocal(from);
             return;
         }
 

@@ -101,7 +101,7 @@ internal static class TopologyCommands
         }
 
         int batch = router.Round.NewBatch(ShardId.Meta, readOnly: false, router.Session.Policy);
-        router.Round.AddSingle(batch, AdminRequest.AddTo(router.Round.Batch(batch), verb, node, argument));
+        router.Round.Plan.AddSingle(batch, AdminRequest.AddTo(router.Round.Batch(batch), verb, node, argument));
     }
 
     /// <summary>PLACEMENT [node]: one line per node, then a summary line. The key=value fields are meant for scripts.</summary>
@@ -160,11 +160,11 @@ internal static class TopologyCommands
 
     public static void Answer(CommandRouter router, StringBuilder text)
     {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.Text(text.ToString());
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     public static string DutyText(NodeDuty duty) => duty switch

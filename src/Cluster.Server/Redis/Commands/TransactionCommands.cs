@@ -63,18 +63,18 @@ internal static class TransactionCommands
         if (router.IsOfTransactionShard(transaction, arguments[1]) && router.RedirectedAll(arguments, read: false)) return;
 
         var round = router.Round;
-        round.BeginParts();
+        round.Plan.BeginParts();
         for (int i = 1; i < arguments.Count; i++)
         {
             var watched = new WatchedKey(router.Database, arguments[i].ToArray());
             transaction.Watch(watched);
             int batch = router.BatchFor(router.ShardOf(arguments[i]), read: false);
             round.ArgumentBytes += watched.Key.Length;
-            round.AddPart(batch, round.Batch(batch).Add(CommandKind.Watch, watched.Key));
-            round.AddWatch(watched);
+            round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.Watch, watched.Key));
+            round.Plan.AddWatch(watched);
         }
 
-        round.EndWatches();
+        round.Plan.EndWatches();
         round.SealUntilAnswered();
     }
 
@@ -118,7 +118,7 @@ internal static class TransactionCommands
     {
         var commands = ReplyRound.RentNested(router.Round.Protocol);
         string? refusal = router.Collect(transaction, commands, out int shard);
-        if (commands.LocalLength > ClientTransaction.BytesMax)
+        if (commands.Plan.LocalLength > ClientTransaction.BytesMax)
         {
             commands.ReturnNested();
             router.Fail("ERR the transaction is too large"u8);
@@ -151,7 +151,7 @@ internal static class TransactionCommands
 
         if (shard < 0)
         {
-            round.AddNested(commands);
+            round.Plan.AddNested(commands);
             return;
         }
 
@@ -159,7 +159,7 @@ internal static class TransactionCommands
         int index = router.BatchFor(shard, read: false);
         var batch = round.Batch(index);
         int before = batch.ArgumentBytes;
-        router.NameClient(batch, withText: router.Map.IsMoving, mayBeDenied: router.Session.User.Restrictions is not null);
+        router.Keys.NameClient(batch, withText: router.Map.IsMoving, mayBeDenied: router.Session.User.Restrictions is not null);
         // A named transaction always counts as a write, so that its reply is stored.
         int command = batch.BeginTransaction(transaction.Watches.Count, nested?.HasWrite == true || router.IsNamed);
         foreach (var watched in transaction.Watches)

@@ -44,16 +44,16 @@ internal static class WaitCommands
         var (round, session) = (router.Round, router.Session);
         Span<byte> value = stackalloc byte[2 * sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(value, replicas);
-        round.BeginParts();
+        round.Plan.BeginParts();
         foreach (int shard in session.WrittenOf(router.Map).DefaultIfEmpty(router.Map.Serving[0]))
         {
             BinaryPrimitives.WriteInt64LittleEndian(value[sizeof(long)..], session.TakeUnconfirmedTerm(shard));
             int batch = round.NewBatch(shard, readOnly: false, session.Policy);
-            round.AddPart(batch, round.Batch(batch).Add(CommandKind.CountReplicas, value: value));
-            router.Block(batch, millis);
+            round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.CountReplicas, value: value));
+            router.Waits.Block(batch, millis);
         }
 
-        round.EndReplicas(withLocal);
+        round.Plan.EndReplicas(withLocal);
     }
 
     private static bool TryInteger(CommandRouter router, ReadOnlySpan<byte> text, out long value)

@@ -22,8 +22,8 @@ internal static class ConfigCommand
             return;
         }
 
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         if (arguments.Is(1, "GET"u8) && arguments.Count >= 3) Get(ref output, router.Services, arguments);
         else if (arguments.Is(1, "RESETSTAT"u8) && arguments.Count == 2)
         {
@@ -34,7 +34,7 @@ internal static class ConfigCommand
             output.OkUnless(router.Services.Share is null ? NeverRewritten : null);
         else Subcommands.HelpOrRefuse(ref output, "config", arguments);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
     private static void Get(ref RespOutput output, RespServices services, CommandArguments arguments)

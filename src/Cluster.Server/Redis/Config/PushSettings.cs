@@ -29,7 +29,7 @@ internal static class PushSettings
     private static void ConfirmLate(in LateCall call, ref RespOutput output)
     {
         output.Ok();
-        call.Connection.AwaitPeers(call.Broker);
+        call.Connection.Writer.AwaitPeers(call.Broker);
     }
 
     private static ConfigChange CheckNotifications(RespServices services, string text)

@@ -1,77 +1,61 @@
 using System.Buffers;
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text;
+using Cluster.Actors.Dispatch;
+using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Placement;
+using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Host.Status;
 
 namespace Cluster.Server.Redis.Pipeline;
 
 /// <summary>
-/// The commands from one socket read: their batches, and how to assemble each reply in order. The connection's reader fills a round, shards
-/// complete it, and the writer sends it. It is then reused.
+/// The commands from one socket read, on their way through the shards. The connection's reader fills a round, shards complete its batches,
+/// and the writer sends its replies by the <see cref="Plan"/>. It is then reused.
 /// Invariants:
-/// I1 After <see cref="Submit"/> only the counters are accessed until <see cref="IsComplete"/>.
-/// I2 Exactly one of <see cref="Write"/> and <see cref="Drop"/> is called, and it releases every batch.
+/// I1 After <see cref="Submit"/> only the counters are accessed until <see cref="IsComplete"/>, because shards hold the batches.
+/// I2 <see cref="Drop"/> ends each use, and releases every batch. A batch that stayed held would keep its memory charged.
 /// </summary>
-internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
+internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
 {
-    private enum PlanKind : byte
-    {
-        Local,
-        Single,
-        Sum,
-        Count,
-        Array,
-        AllOk,
-        AllSame,
-        AnySuccess,
-        Joined,
-        OkAsInteger,
-        Watches,
-        Nested,
-        Scan,
-        Keys,
-        RandomKey,
-        Replicas,
-        LocalAndReplicas,
-        Late,
-    }
-
-    /// <summary>
-    /// Local: a range of the local bytes. Single and OkAsInteger: batch and index. Scan: a part and a step. Nested: a part (or -1) and a
-    /// nested round. Late: a late command. Else a range of the parts.
-    /// </summary>
-    private readonly record struct Plan(PlanKind Kind, int From, int Count);
-
-    private readonly record struct Part(int Batch, int Index);
-
-    object IBatchOwner.Lane => lane;
-
-    private const int LocalKeepBytesMax = 64 * 1024;
-    private const int KeptEntriesMax = 2048;
-    private const int PresizedBytesMin = 2048;
-
-    /// <summary>What RESP adds to a value of up to 99,999 bytes.</summary>
-    private const int FramingBytes = 10;
+    public const int KeptEntriesMax = 2048;
 
     /// <summary>Reply bytes that the batches of a round share among them.</summary>
     private const int AllowanceBytes = 8 << 20;
 
-    private readonly List<Plan> _plans = [];
-    private readonly List<Part> _parts = [];
+    private const int NestedPooledMax = 256;
+
+    private static readonly ConcurrentQueue<ReplyRound> NestedPool = [];
+
     private readonly List<CommandBatch> _batches = [];
     private readonly List<int> _shards = [];
-    private ArrayBufferWriter<byte> _local = new(256);
     private int _pending;
-    private int _partsFrom;
     private long _heldBytes;
     private long _submittedAt;
     private long _completedAt;
-    private ShardRouter? _router;
+
+    object IBatchOwner.Lane => lane;
+
+    public ReplyPlan Plan { get; } = new();
+
+    public RoundStatistics Statistics => field ??= new(this);
+
+    public ReplyWriter Writer => new(this);
+
+    public ShardRouter? Router { get; private set; }
 
     /// <summary>Null in the nested round of a transaction, which counts as one write.</summary>
-    private FailedWrites? _failedWrites;
+    public FailedWrites? FailedWrites { get; private set; }
 
-    public int Commands => _plans.Count;
+    public int Commands => Plan.Count;
 
-    public int Protocol { get; private set; } = 2;
+    public int Protocol => Plan.Protocol;
 
     /// <summary>The reader has put the last command into this round.</summary>
     public bool Sealed { get; private set; }
@@ -86,7 +70,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     public long ReplyBytes => HeldBytes - ArgumentBytes;
 
     /// <summary>The round's cost in the <see cref="PipelineWindow"/>.</summary>
-    public long Cost => ArgumentBytes + _plans.Count * PipelineWindow.CommandBytes;
+    public long Cost => ArgumentBytes + Plan.Count * PipelineWindow.CommandBytes;
 
     /// <summary>The cost that the connection had in flight when it submitted this round, the round included.</summary>
     public long CostInFlight { get; set; }
@@ -101,10 +85,9 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Begin(int protocol)
     {
-        WaitsForAnswers = Blocks = ChangesSubscriptions = MustStream = _hasRun = false;
-        Protocol = protocol;
-        Sealed = false;
-        ClearStatistics();
+        WaitsForAnswers = Blocks = ChangesSubscriptions = MustStream = Sealed = IsMuted = false;
+        (Plan.Protocol, UnmutingReply) = (protocol, null);
+        Statistics.Clear();
         ArgumentBytes = 0;
         _pending = 1; // the reader's reference, released by Submit
     }
@@ -129,38 +112,8 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         return _batches.Count - 1;
     }
 
-    public RespOutput BeginLocal() => new(_local, Protocol);
-
-    /// <summary>Begins a reply in a protocol version other than the round's.</summary>
-    public RespOutput BeginLocal(int protocol) => new(_local, protocol);
-
-    public int LocalLength => _local.WrittenCount;
-
     /// <summary>Memory of the round before it is submitted.</summary>
-    public long FilledBytes => ArgumentBytes + LocalLength + _nestedLocalBytes;
-
-    public void EndLocal(int from) => _plans.Add(new Plan(PlanKind.Local, from, _local.WrittenCount - from));
-
-    public void AddSingle(int batch, int index) => _plans.Add(new Plan(PlanKind.Single, batch, index));
-
-    /// <summary>A condition's reply: 1 for ok, 0 for nil.</summary>
-    public void AddOkAsInteger(int batch, int index) => _plans.Add(new Plan(PlanKind.OkAsInteger, batch, index));
-
-    public void BeginParts() => _partsFrom = _parts.Count;
-
-    public void AddPart(int batch, int index) => _parts.Add(new Part(batch, index));
-
-    /// <summary>The sum of the sizes of all shards of a database.</summary>
-    public void EndSum() => EndParts(PlanKind.Sum);
-
-    public void EndArray() => EndParts(PlanKind.Array);
-
-    public void EndAllOk() => EndParts(PlanKind.AllOk);
-
-    /// <summary>The texts of the parts, with commas between them.</summary>
-    public void EndJoined() => EndParts(PlanKind.Joined);
-
-    private void EndParts(PlanKind kind) => _plans.Add(new Plan(kind, _partsFrom, _parts.Count - _partsFrom));
+    public long FilledBytes => ArgumentBytes + Plan.LocalLength + Plan.NestedLocalBytes;
 
     /// <summary>Hands the batches to their shards. The round may be complete before this returns.</summary>
     /// <param name="isAlone">Nothing else of the connection is in flight, and it can wait for this round.</param>
@@ -168,11 +121,11 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     /// <returns>Whether its write was combined with those of other connections. The next round must then wait for it.</returns>
     public bool Submit(ShardRouter? router, RespMetrics metrics, int chain, bool isAlone = false, bool isNext = false)
     {
-        bool mayCombine = isAlone && _batches.Count == 1 && _executed is [{ Spec.MayBeCombined: true }], isCombined = false;
-        metrics.RoundTaken(_plans.Count);
-        _clockStart = System.Diagnostics.Stopwatch.GetTimestamp();
-        _failedWrites = metrics.FailedWrites;
-        _router = router;
+        bool mayCombine = isAlone && _batches.Count == 1 && Statistics.OnlyCommand is { MayBeCombined: true }, isCombined = false;
+        metrics.RoundTaken(Plan.Count);
+        Statistics.StartClock();
+        FailedWrites = metrics.FailedWrites;
+        Router = router;
         _submittedAt = _completedAt = Environment.TickCount64;
         Charge(FilledBytes);
         _pending += _batches.Count;
@@ -225,62 +178,11 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         lane.Completed.Set();
     }
 
-    private void Charge(long bytes)
+    public void Charge(long bytes)
     {
         if (bytes == 0) return;
         Interlocked.Add(ref _heldBytes, bytes);
         lane.Charge(bytes);
-    }
-
-    public void Write(IBufferWriter<byte> to)
-    {
-        // A buffer that grew with each reply would copy them all again.
-        if (ReplyBytes > PresizedBytesMin) to.GetSpan((int)ReplyBytes + _plans.Count * FramingBytes);
-        var output = new RespOutput(to, Protocol);
-        WriteAll(ref output);
-        output.Flush();
-        Drop();
-    }
-
-    public void WriteAll(ref RespOutput output)
-    {
-        foreach (var plan in _plans) WritePlan(ref output, plan);
-    }
-
-    private void WritePlan(ref RespOutput output, Plan plan)
-    {
-        switch (plan.Kind)
-        {
-            case PlanKind.Local:
-                output.Raw(_local.WrittenSpan.Slice(plan.From, plan.Count));
-                break;
-            case PlanKind.Single:
-                WriteOne(ref output, _batches[plan.From], plan.Count);
-                break;
-            case PlanKind.OkAsInteger:
-                var kind = _batches[plan.From].ReplyTo(plan.Count).Kind;
-                if (kind is ReplyKind.Ok or ReplyKind.Nil) output.Integer(kind == ReplyKind.Ok ? 1 : 0);
-                else WriteOne(ref output, _batches[plan.From], plan.Count);
-                break;
-            case PlanKind.Watches:
-                WriteWatches(ref output, plan);
-                break;
-            case PlanKind.AllSame or PlanKind.AnySuccess:
-                WriteSame(ref output, plan);
-                break;
-            case PlanKind.Scan:
-                WriteScan(ref output, plan);
-                break;
-            case PlanKind.Late:
-                RunLate(ref output, plan);
-                break;
-            case PlanKind.Nested:
-                BeginNested(ref output, plan)?.WriteAll(ref output);
-                break;
-            default:
-                WriteParts(ref output, plan);
-                break;
-        }
     }
 
     /// <summary>Whether a shard failed a command for a reason other than a client error. Valid once the round is complete.</summary>
@@ -288,7 +190,7 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
     {
         foreach (var batch in _batches)
         {
-            if (!batch.HasError()) continue;
+            if (!batch.Replies.HasError()) continue;
             for (int i = 0; i < batch.Count; i++)
                 if (batch.IsRefused(i) && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
         }
@@ -302,103 +204,111 @@ internal sealed partial class ReplyRound(ConnectionLane lane) : IBatchOwner
         foreach (var batch in _batches) batch.Release();
         _batches.Clear();
         _shards.Clear();
-        _plans.Clear();
-        _parts.Clear();
-        _scans.Clear();
-        (_listing, _isCounted) = (null, null);
+        if (_batches.Capacity > KeptEntriesMax) _batches.Capacity = _shards.Capacity = 0;
         LastStep = null;
-        if (_parts.Capacity > KeptEntriesMax) _parts.Capacity = _batches.Capacity = _shards.Capacity = 0;
-        if (_plans.Capacity > KeptEntriesMax) _plans.Capacity = 0;
         Charge(-HeldBytes);
-        DropNested();
-        DropLate();
-        if (_local.Capacity > LocalKeepBytesMax) _local = new ArrayBufferWriter<byte>(256);
-        else _local.ResetWrittenCount();
+        Plan.Clear();
     }
 
-    private void WriteOne(ref RespOutput output, CommandBatch batch, int index)
+    /// <summary>For the writer, once the round is complete: sends one more batch, and waits for its replies.</summary>
+    /// <param name="flushed">The parents that the flush in the batch stands for.</param>
+    /// <param name="givesUp">The batch has found no memory for its replies too often, and is refused.</param>
+    public async ValueTask RunAloneAsync(int shard, CommandBatch batch, int[]? flushed = null, bool givesUp = false)
     {
-        if (batch.ReplyTo(index).Kind == ReplyKind.Error && batch[index].IsWrite) _failedWrites?.Count(batch.ReplyBytes(index));
-        batch.WriteReply(index, ref output);
+        (batch.Owner, _pending, Turn) = (this, 1, null);
+        if (givesUp) Refuse(batch, "TRYAGAIN too many large replies are in progress at the shard's node"u8);
+        else if (!Router!.Resubmit(shard, batch, flushed)) Refuse(batch, ShardQueue.FullError);
+        while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
     }
 
-    private void WriteParts(ref RespOutput output, Plan plan)
+    /// <summary>The round's duration says nothing about the speed of the shards.</summary>
+    public bool Blocks { get; set; }
+
+    /// <summary>The client closed its side while it waited, and got no element. As in Redis, it gets no reply.</summary>
+    public bool IsDeserted()
     {
-        var parts = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_parts).Slice(plan.From, plan.Count);
-        if (WriteFailure(ref output, parts, plan.Kind)) return;
-        if (plan.Kind == PlanKind.Array)
-        {
-            output.ArrayHeader(parts.Length);
-            foreach (var part in parts) WriteOne(ref output, _batches[part.Batch], part.Index);
-            return;
-        }
-
-        if (plan.Kind == PlanKind.Joined)
-        {
-            var text = new System.Text.StringBuilder();
-            foreach (var part in parts)
-                text.Append(text.Length > 0 ? "," : "")
-                    .Append(System.Text.Encoding.ASCII.GetString(_batches[part.Batch].ReplyBytes(part.Index)));
-            output.Bulk(text.ToString());
-            return;
-        }
-
-        if (plan.Kind == PlanKind.RandomKey)
-        {
-            WriteRandomKey(ref output, parts);
-            return;
-        }
-
-        if (plan.Kind is PlanKind.Replicas or PlanKind.LocalAndReplicas)
-        {
-            WriteReplicas(ref output, parts, withLocal: plan.Kind == PlanKind.LocalAndReplicas);
-            return;
-        }
-
-        if (plan.Kind == PlanKind.AllOk)
-        {
-            output.Ok();
-            return;
-        }
-
-        long sum = 0;
-        foreach (var part in parts) sum += _batches[part.Batch].SumOf(part.Index);
-        output.Integer(sum);
+        if (!Blocks) return false;
+        foreach (var batch in _batches)
+            if (batch.Blocked is { EndedBy: WaitEnd.ClientGone } && batch.ReplyTo(0).Kind == ReplyKind.Error) return true;
+        return false;
     }
 
-    /// <summary>
-    /// A multi-shard command fails as a whole. Its outcome is unknown if any part is unknown. It is also unknown if only some shards
-    /// applied a write, because a definite error promises that nothing was appended.
-    /// </summary>
-    private bool WriteFailure(ref RespOutput output, ReadOnlySpan<Part> parts, PlanKind kind)
+    /// <summary>Ends the round, so that no later command of the connection runs before the last scan.</summary>
+    /// <param name="most">The most names to return. Null returns their number instead.</param>
+    public void AddKeys(
+        int database, ReadOnlySpan<byte> pattern, int[] shards, TimeSpan timeMax, int? slot = null, long? most = long.MaxValue)
     {
-        int failed = -1;
-        int applied = 0;
-        for (int i = 0; i < parts.Length; i++)
-        {
-            var batch = _batches[parts[i].Batch];
-            if (batch.ReplyTo(parts[i].Index).Kind != ReplyKind.Error)
-            {
-                if (batch[parts[i].Index].IsWrite) applied++;
-                continue;
-            }
+        Plan.AddKeys(new KeyListing(database, pattern.ToArray(), shards, timeMax, slot, most));
+        ArgumentBytes += pattern.Length;
+        SealForStreaming();
+    }
 
-            if (batch.ReplyBytes(parts[i].Index).StartsWith("UNKNOWN "u8))
-            {
-                WriteOne(ref output, batch, parts[i].Index);
-                return true;
-            }
+    /// <summary>It ends with a change of subscriptions outside a transaction. Only such changes follow until it is answered.</summary>
+    public bool ChangesSubscriptions { get; set; }
 
-            failed = i;
-        }
+    /// <summary>What the writer awaits before the round's replies, even if the client has gone.</summary>
+    public Func<Task>? LastStep { get; private set; }
 
-        if (failed < 0) return false;
-        var refused = parts[failed];
-        if (applied > 0) _failedWrites?.Count("UNKNOWN"u8);
-        if (applied == 0) WriteOne(ref output, _batches[refused.Batch], refused.Index);
-        else output.Error($"UNKNOWN outcome unknown, "
-            + $"shard={_shards[refused.Batch]} term=? lsn=? "
-            + $"({kind switch { PlanKind.Sum => "some keys were", _ => "some shards have been" }} served, this shard refused)");
-        return true;
+    public void EndWith(Func<Task> step)
+    {
+        LastStep = step;
+        SealUntilAnswered();
+    }
+
+    /// <summary>Ends the round with a command that talks to the shards itself, and returns its reply in RESP.</summary>
+    public void EndWithReplyOf(Func<Task<byte[]>> command)
+    {
+        Plan.EndLocal(Plan.LocalLength);
+        EndWith(async () => Plan.ReplaceLast(await command().ConfigureAwait(false)));
+    }
+
+    /// <summary>CLIENT REPLY has turned the replies off. The commands run all the same.</summary>
+    public bool IsMuted { get; set; }
+
+    /// <summary>The reply to a last command that turns the replies on again. A muted round sends only this.</summary>
+    public string? UnmutingReply { get; set; }
+
+    /// <summary>The writer makes a reply itself, whose size is not known before.</summary>
+    public bool MustStream { get; private set; }
+
+    public void SealForStreaming()
+    {
+        MustStream = true;
+        SealUntilAnswered();
+    }
+
+    public void Free(CommandBatch batch)
+    {
+        Charge(-batch.ReplyLength);
+        batch.ClearReplies();
+    }
+
+    /// <summary>The connection accepts no further command until this round and all earlier ones have their replies.</summary>
+    public bool WaitsForAnswers { get; private set; }
+
+    /// <summary>A round that is never submitted: its batch, if it has one, is only written into another one.</summary>
+    public static ReplyRound RentNested(int protocol)
+    {
+        if (!NestedPool.TryDequeue(out var round)) round = new ReplyRound(new ConnectionLane(guard: null));
+        round.Begin(protocol);
+        return round;
+    }
+
+    public void ReturnNested()
+    {
+        Drop();
+        if (NestedPool.Count < NestedPooledMax) NestedPool.Enqueue(this);
+    }
+
+    public void SealUntilAnswered()
+    {
+        Seal();
+        WaitsForAnswers = true;
+    }
+
+    public void AddTransaction(int batch, int index, ReplyRound commands)
+    {
+        ArgumentBytes += commands.ArgumentBytes;
+        Plan.AddNested(commands, new Part(batch, index));
     }
 }

@@ -18,7 +18,7 @@ internal static class PublishCommands
     {
         var kind = call.Arguments.Is(0, "PUBLISH"u8) ? TopicKind.Channel : TopicKind.ShardChannel;
         output.Integer(call.Broker.Publish(kind, call.Arguments[1], call.Arguments[2], out bool isCongested));
-        if (isCongested) call.Connection.AwaitPeers(call.Broker);
+        if (isCongested) call.Connection.Writer.AwaitPeers(call.Broker);
     }
 
     /// <summary>A cluster client asks each node and adds the answers up. Any other client must see the whole cluster.</summary>

@@ -29,18 +29,19 @@ internal static class SubscriptionCommands
     /// <summary>The reply to PING in the subscriber mode of RESP2, where every reply must look like a message.</summary>
     public static void Pong(CommandRouter router, CommandArguments arguments)
     {
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.ArrayHeader(2);
         output.Bulk("pong"u8);
         output.Bulk(arguments.Count == 2 ? arguments[1] : default);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 
-    private static void AddUnmuted(in LateCall call, ref RespOutput output) => call.Connection.RunUnmuted(Add, call, ref output);
+    private static void AddUnmuted(in LateCall call, ref RespOutput output) => call.Connection.Writer.RunUnmuted(Add, call, ref output);
 
-    private static void RemoveUnmuted(in LateCall call, ref RespOutput output) => call.Connection.RunUnmuted(Remove, call, ref output);
+    private static void RemoveUnmuted(in LateCall call, ref RespOutput output) =>
+        call.Connection.Writer.RunUnmuted(Remove, call, ref output);
 
     private static void Add(in LateCall call, ref RespOutput output)
     {
@@ -53,7 +54,7 @@ internal static class SubscriptionCommands
             Confirm(ref output, word, call.Arguments[i], subscriber.CountWith(kind));
         }
 
-        call.Connection.AwaitPeers(call.Broker);
+        call.Connection.Writer.AwaitPeers(call.Broker);
     }
 
     private static void Remove(in LateCall call, ref RespOutput output)
@@ -75,12 +76,12 @@ internal static class SubscriptionCommands
             var name = all.Length > 0 ? all[i] : call.Arguments[i + 1];
             subscriber.Remove(kind, name);
             // No message may follow its confirmation: a client of RESP2 would take it for a reply.
-            if (!call.IsInTransaction) call.Connection.WritePushes(ref output);
-            else if (output.Protocol == 2 && !subscriber.HasAny) call.Connection.DropPushes();
+            if (!call.IsInTransaction) call.Connection.Writer.WritePushes(ref output);
+            else if (output.Protocol == 2 && !subscriber.HasAny) call.Connection.Writer.DropPushes();
             Confirm(ref output, word, name, subscriber.CountWith(kind));
         }
 
-        call.Connection.AwaitPeers(call.Broker);
+        call.Connection.Writer.AwaitPeers(call.Broker);
     }
 
     private static TopicKind KindOf(CommandArguments arguments) =>

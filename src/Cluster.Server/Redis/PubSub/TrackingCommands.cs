@@ -85,7 +85,7 @@ internal static class TrackingCommands
     private static void Confirm(in LateCall call, ref RespOutput output)
     {
         output.Ok();
-        call.Connection.AwaitPeers(call.Broker);
+        call.Connection.Writer.AwaitPeers(call.Broker);
     }
 
     private static string? ReadOptions(CommandArguments arguments, ClientRegistry clients, Options options)
@@ -167,8 +167,8 @@ internal static class TrackingCommands
         if (tracker is { IgnoresOwnWrites: true }) flags.Add("noloop");
         if (tracker is { IsRedirectBroken: true }) flags.Add("broken_redirect");
 
-        int from = router.Round.LocalLength;
-        var output = router.Round.BeginLocal();
+        int from = router.Round.Plan.LocalLength;
+        var output = router.Round.Plan.BeginLocal();
         output.MapHeader(3);
         output.Bulk("flags"u8);
         output.SetHeader(flags.Count);
@@ -179,6 +179,6 @@ internal static class TrackingCommands
         output.ArrayHeader(tracker?.Prefixes.Count ?? 0);
         foreach (byte[] prefix in tracker?.Prefixes ?? []) output.Bulk(prefix);
         output.Flush();
-        router.Round.EndLocal(from);
+        router.Round.Plan.EndLocal(from);
     }
 }

@@ -55,7 +55,7 @@ internal sealed class AheadArguments
         Remove(batch.Stamp);
         if (!TryMakeRoom(batch.ArgumentBytes)) return;
         batch.Retain();
-        Add(batch.Stamp, new Entry(batch.Arguments, batch, now));
+        Add(batch.Stamp, new Entry(batch.Arguments.Bytes.Memory, batch, now));
     }
 
     public bool TryTake(SessionStamp stamp, out Entry entry)

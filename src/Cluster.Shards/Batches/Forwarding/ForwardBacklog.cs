@@ -30,7 +30,8 @@ internal sealed class ForwardBacklog(ShardSettings settings, TimeProvider time)
             return false;
         }
 
-        if (batch.Progress.SubmittedAt <= _fullAt && !batch.MayBeAppended && !batch.Progress.HasLostLink) batch.Progress.SubmittedAt = now;
+        if (batch.Progress.SubmittedAt <= _fullAt && !batch.Attempt.MayBeAppended && !batch.Progress.HasLostLink)
+            batch.Progress.SubmittedAt = now;
         _credit.Spend(bytes, now);
         return true;
     }

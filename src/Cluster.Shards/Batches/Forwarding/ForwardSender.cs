@@ -117,7 +117,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         {
             var batch = _queued.PopFront();
             bool isTry = batch.Owner is BlockedCall;
-            if (isTry && (batch[0].Flags & CommandFlags.Withdrawn) != 0 && !batch.MayBeAppended) batch.Reject(ShardErrors.Withdrawn);
+            if (isTry && (batch[0].Flags & CommandFlags.Withdrawn) != 0 && !batch.Attempt.MayBeAppended)
+                batch.Reject(ShardErrors.Withdrawn);
             else _queued.PushBack(batch);
         }
     }
@@ -273,14 +274,14 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
         {
             var batch = _queued.PopFront();
-            if (batch.FollowsDeferred)
+            if (batch.Attempt.FollowsDeferred)
             {
                 batch.DeferFrom(0);
                 batch.Complete();
                 continue;
             }
 
-            int bytes = batch.ArgumentsAt?.Contains(_leader) == true ? 0 : batch.ArgumentBytes;
+            int bytes = batch.Arguments.AheadAt?.Contains(_leader) == true ? 0 : batch.ArgumentBytes;
             if (!_backlog.TryEnter(batch, bytes))
             {
                 _queued.PushFront(batch);
@@ -289,10 +290,10 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
             long number = _nextNumber++;
             _inFlight.PushBack(new InFlight(batch, number));
-            batch.NoteDispatch();
+            batch.Attempt.NoteDispatch();
             batch.Trace?.Enter(WriteTrace.Forward, self);
             batch.Retain();
-            bool isAhead = batch.ArgumentsAt?.Remove(_leader) == true;
+            bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
             peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, isAhead) { Charge = (_backlog, bytes) });
         }
     }
@@ -335,7 +336,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         if (batch is null) return;
         try
         {
-            batch.TakeReplies(reply.Replies);
+            batch.Codec.TakeReplies(reply.Replies);
         }
         catch (CommandFormatException)
         {
@@ -384,12 +385,12 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             var last = _inFlight.PopBack();
             if (last.Batch.HasStamp)
             {
-                last.Batch.MayBeAppended = true;
-                if (last.Batch.EarlierTerm == 0) last.Batch.EarlierTerm = StreamTerm;
+                last.Batch.Attempt.MayBeAppended = true;
+                if (last.Batch.Attempt.EarlierTerm == 0) last.Batch.Attempt.EarlierTerm = StreamTerm;
                 _queued.PushFront(last.Batch);
                 if (last.Batch.Owner is { } owner) (wrote ??= []).Add(owner.Lane);
             }
-            else if (last.Batch.HasWrite || last.Batch.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane)
+            else if (last.Batch.HasWrite || last.Batch.Attempt.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane)
                 || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
             {
                 _doubts.Add(last.Batch, _stream, last.Number, StreamTerm);

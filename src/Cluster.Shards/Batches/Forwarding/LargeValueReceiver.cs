@@ -32,7 +32,7 @@ internal sealed class LargeValueReceiver(ReplicaContext context)
 
         try
         {
-            batch.TakeArguments(arguments.Bytes);
+            batch.Codec.TakeArguments(arguments.Bytes);
         }
         catch (CommandFormatException damaged)
         {
@@ -40,7 +40,7 @@ internal sealed class LargeValueReceiver(ReplicaContext context)
             return false;
         }
 
-        batch.ArgumentsAt = [];
+        batch.Arguments.AheadAt = [];
         return true;
     }
 

@@ -76,7 +76,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
 
     /// <summary>
     /// Takes the large batch whose arguments have arrived or stalled, and the small batches after it in its lane. The first has
-    /// <see cref="CommandBatch.ArgumentsAt"/>. This node counts towards the majority.
+    /// <see cref="CommandBatch.Arguments.AheadAt"/>. This node counts towards the majority.
     /// </summary>
     public bool TryTake(Guid? leader, int majority, long now, Queue<CommandBatch> into)
     {
@@ -85,7 +85,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         if (!isThere && IsProgressing(now)) return false;
         object lane = _turns.Dequeue();
         var line = _lanes[lane];
-        line[0].ArgumentsAt = [.. _held];
+        line[0].Arguments.AheadAt = [.. _held];
         do Take(line, into);
         while (line.Count > 0 && !IsLarge(line[0]));
         if (line.Count > 0) _turns.Enqueue(lane);

@@ -37,7 +37,7 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
 
             isServed &= !batch.IsRefused(i) || batch.ReplyBytes(i).StartsWith("ERR "u8);
             _parts[i].Shard = batch.Shard;
-            _parts[i].CopyReply(0, batch, i);
+            _parts[i].Replies.CopyReply(0, batch, i);
             _parts[i].Complete();
         }
 
@@ -60,7 +60,7 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
     {
         var batch = CommandBatch.Rent();
         (batch.Owner, batch.Session, batch.Policy) = (this, _session, _parts[0].Policy);
-        foreach (var part in _parts) batch.AddCopy(part, 0);
+        foreach (var part in _parts) batch.Arguments.AddCopy(part, 0);
         return batch;
     }
 }

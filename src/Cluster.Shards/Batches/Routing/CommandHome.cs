@@ -73,7 +73,7 @@ internal static class CommandHome
     public static CommandBatch CommandsOf(CommandBatch batch, int index)
     {
         var commands = CommandBatch.Rent();
-        batch.ReadTransaction(index, commands);
+        batch.Arguments.ReadTransaction(index, commands);
         return commands;
     }
 

@@ -26,7 +26,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
     {
         try
         {
-            for (int i = at; i < batch.Count; i++) batch.ReplyAt(i) = default;
+            for (int i = at; i < batch.Count; i++) batch.Replies[i] = default;
             if (_map.Is(_from, ShardLife.Serving)) batch.RefuseUnanswered(at, "TRYAGAIN this node does not know the new shards yet"u8);
             else if (batch.IsExplicit) await RunNamedAsync(at).ConfigureAwait(false);
             else await RunStepsAsync(at).ConfigureAwait(false);
@@ -34,7 +34,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         catch (Exception e)
         {
             router.Faulted?.Invoke(e);
-            batch.MayBeAppended = true;
+            batch.Attempt.MayBeAppended = true;
             batch.RefuseUnanswered("TRYAGAIN the command could not be passed on to the new shards"u8);
         }
 
@@ -85,16 +85,16 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
             }
 
             if (!parts.TryGetValue(home, out var part)) parts[home] = part = (NewBatch(), []);
-            part.Batch.AddCopy(batch, i);
+            part.Batch.Arguments.AddCopy(batch, i);
             if (batch[i].IsJoined && !(part.Places is [.., var before] && before >= joinedFrom))
-                part.Batch.CommandAt(part.Places.Count).Flags &= ~CommandFlags.Joined;
+                part.Batch.Arguments[part.Places.Count].Flags &= ~CommandFlags.Joined;
             part.Places.Add(i);
         }
 
         await Task.WhenAll(parts.Select(part => SendAsync(part.Key, part.Value.Batch))).ConfigureAwait(false);
         foreach (var (part, places) in parts.Values)
         {
-            for (int i = 0; i < places.Count; i++) batch.CopyReply(places[i], part, i);
+            for (int i = 0; i < places.Count; i++) batch.Replies.CopyReply(places[i], part, i);
             part.Release();
         }
     }
@@ -115,7 +115,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         }
 
         var part = NewBatch();
-        for (int i = 0; i < batch.Count; i++) part.AddCopy(batch, i);
+        for (int i = 0; i < batch.Count; i++) part.Arguments.AddCopy(batch, i);
         part.Session = null;
         part.NameWrite(new NamedWrite(batch.Stamp.Id, batch.Stamp.Sequence));
         await SendAsync(child, part).ConfigureAwait(false);
@@ -123,7 +123,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         {
             if (part.ReplyTo(i).Kind == ReplyKind.Error && part.ReplyBytes(i).SequenceEqual(ShardErrors.SessionOfParent))
                 batch.SetError(i, ShardErrors.SessionMoved);
-            else batch.CopyReply(i, part, i);
+            else batch.Replies.CopyReply(i, part, i);
         }
 
         part.Release();
@@ -150,12 +150,13 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         }
 
         var parts = shards.ToDictionary(static shard => shard, _ => NewBatch());
-        foreach (var part in parts.Values) part.AddCopy(batch, index);
+        foreach (var part in parts.Values) part.Arguments.AddCopy(batch, index);
         await Task.WhenAll(parts.Select(part => SendAsync(part.Key, part.Value))).ConfigureAwait(false);
         if (!TryFail(index, parts.Values))
         {
             if (command.Kind == CommandKind.Count) batch.SetInteger(index, parts.Values.Sum(static part => part.ReplyTo(0).Integer));
-            else batch.CopyReply(index, parts.Values.MinBy(static part => part.ReplyBytes(0) is [(byte)'_', ..] or [_, (byte)'-', ..])!, 0);
+            else batch.Replies.CopyReply(
+                index, parts.Values.MinBy(static part => part.ReplyBytes(0) is [(byte)'_', ..] or [_, (byte)'-', ..])!, 0);
         }
 
         foreach (var part in parts.Values) part.Release();
@@ -171,7 +172,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
             .Select(group => (Shard: group.Key, Places: group.Prepend(0).ToArray(), Keys: CommandBatch.Rent(), Part: NewBatch())).ToArray();
         foreach (var (_, places, keys, part) in groups)
         {
-            foreach (int place in places) keys.AddCopy(commands, place);
+            foreach (int place in places) keys.Arguments.AddCopy(commands, place);
             part.BeginTransaction(watches: 0, batch[index].IsWrite);
             part.EndTransaction(keys);
         }
@@ -181,12 +182,12 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         foreach (var (_, places, keys, part) in groups)
         {
             if (!hasFailed) keys.ReadReplies(part.ReplyBytes(0));
-            for (int i = 0; !hasFailed && i < places.Length; i++) commands.CopyReply(places[i], keys, i);
+            for (int i = 0; !hasFailed && i < places.Length; i++) commands.Replies.CopyReply(places[i], keys, i);
             keys.Release();
             part.Release();
         }
 
-        if (!hasFailed) commands.WriteReplies(batch.SetArray(index, commands.EncodedRepliesBytes));
+        if (!hasFailed) commands.WriteReplies(batch.Replies.SetArray(index, commands.EncodedRepliesBytes));
         commands.Release();
     }
 
@@ -197,7 +198,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         if (batch[index].IsWrite
             && parts.Any(static part => part.ReplyTo(0).Kind != ReplyKind.Error || part.ReplyBytes(0).StartsWith("UNKNOWN "u8)))
             batch.SetUnknown(index, failed.Shard, 0, 0);
-        else batch.CopyReply(index, failed, 0);
+        else batch.Replies.CopyReply(index, failed, 0);
         return true;
     }
 

@@ -41,7 +41,7 @@ internal sealed partial class BlockedClients
         batch.Add(client[0].Kind, MemoryMarshal.AsBytes(new ReadOnlySpan<TryHeader>(in header)), call.Replaced ?? client.Value(0), flags);
         // The same stamp finds the record of a try whose outcome is unknown, so no second element is taken.
         if (call.Failed is { } failed && IsUnknown(failed))
-            (batch.Stamp, batch.MayBeAppended, batch.EarlierTerm) = (failed.Stamp, true, failed.EarlierTerm);
+            (batch.Stamp, batch.Attempt.MayBeAppended, batch.Attempt.EarlierTerm) = (failed.Stamp, true, failed.Attempt.EarlierTerm);
         call.Failed?.Release();
         (call.Try, call.Failed, call.IsDue) = (batch, null, false);
         if (++call.Tries > 1) _retries++;
@@ -51,7 +51,7 @@ internal sealed partial class BlockedClients
     private void EndTry(BlockedCall call, CommandBatch batch)
     {
         bool wasLast = (batch[0].Flags & CommandFlags.LastTry) != 0;
-        if (batch.IsMoved && TryFollowKeys(call, batch)) return;
+        if (batch.Replies.IsMoved && TryFollowKeys(call, batch)) return;
         if (WaitReply.TryRead(batch, out var reply))
         {
             NoteRegistration(call, batch, reply);
@@ -134,7 +134,7 @@ internal sealed partial class BlockedClients
         }
         else if (!NeedsLastTry(call))
         {
-            call.Try.CommandAt(0).Flags |= CommandFlags.Withdrawn;
+            call.Try.Arguments[0].Flags |= CommandFlags.Withdrawn;
             _hasWithdrawn = true;
         }
     }
@@ -148,7 +148,7 @@ internal sealed partial class BlockedClients
         else if (call.EndedBy == WaitEnd.Error) batch.SetError(0, "UNBLOCKED client unblocked via CLIENT UNBLOCK"u8);
         else if (call.EndedBy == WaitEnd.ClientGone) batch.SetError(0, "UNBLOCKED the client has closed its side of the connection"u8);
         else if (call.EndedBy == WaitEnd.NodeStops) batch.SetError(0, ShardErrors.Stopping);
-        else batch.SetResp(0, (batch[0].Flags & CommandFlags.Resp3) != 0 ? "_\r\n"u8 : "*-1\r\n"u8, hasWritten: false);
+        else batch.Replies.SetResp(0, (batch[0].Flags & CommandFlags.Resp3) != 0 ? "_\r\n"u8 : "*-1\r\n"u8, hasWritten: false);
         Finish(call, mayBeRegistered: true);
         return true;
     }

@@ -89,7 +89,8 @@ internal sealed partial class WaitLines : IWaitOrder
             _toReview.Add(line);
         }
 
-        (reply with { Ticket = waiter.Ticket, Epoch = waiter.Node.Epoch, IsInconclusive = _yielded.Count > 0 }).WriteTo(batch.EditReply(0));
+        reply = reply with { Ticket = waiter.Ticket, Epoch = waiter.Node.Epoch, IsInconclusive = _yielded.Count > 0 };
+        reply.WriteTo(batch.Replies.EditReply(0));
         return _yielded.Count == 0;
     }
 
@@ -110,7 +111,8 @@ internal sealed partial class WaitLines : IWaitOrder
     {
         if (reply.Keys > KeysPerWaiterMax || _places + reply.Keys > PlacesMax)
         {
-            batch.SetDataError(0, reply.Keys > KeysPerWaiterMax ? "ERR a command may wait for at most 10000 keys"u8 : TooManyWaiters);
+            batch.Replies.SetDataError(
+                0, reply.Keys > KeysPerWaiterMax ? "ERR a command may wait for at most 10000 keys"u8 : TooManyWaiters);
             return null;
         }
 

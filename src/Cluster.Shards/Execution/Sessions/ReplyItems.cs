@@ -132,9 +132,9 @@ internal static class ReplyItems
                 when TryReadVarint(ref items, out ulong length) && length <= (ulong)items.Length:
                 var bytes = items[..(int)length];
                 if (kind == ItemKind.Bulk) batch.SetBulk(index, bytes);
-                else if (kind == ItemKind.Error) batch.SetDataError(index, bytes);
-                else if (kind == ItemKind.Resp) batch.SetResp(index, bytes, hasWritten: true);
-                else bytes.CopyTo(batch.SetArray(index, bytes.Length));
+                else if (kind == ItemKind.Error) batch.Replies.SetDataError(index, bytes);
+                else if (kind == ItemKind.Resp) batch.Replies.SetResp(index, bytes, hasWritten: true);
+                else bytes.CopyTo(batch.Replies.SetArray(index, bytes.Length));
                 items = items[(int)length..];
                 return true;
             default:

@@ -49,7 +49,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     public int Resume(CommandBatch batch, ref ReplyDependency dependency)
     {
         var sessions = store.Sessions;
-        if (!batch.MayBeAppended)
+        if (!batch.Attempt.MayBeAppended)
         {
             if (sessions.HighestOf(batch.Stamp.Id) < batch.Stamp.Sequence) return 0;
             batch.RefuseUnanswered(ShardErrors.LeaderChanged);
@@ -93,9 +93,9 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         if (!batch.HasStamp) return;
         Invariant.Check(_stamped == index, "R11: every record of a session's write is stamped");
         _stamped = -1;
-        batch.RecordedThrough = index;
-        batch.RecordedBytes += _items.Length;
-        batch.NewestRecord = lsn;
+        batch.Attempt.RecordedThrough = index;
+        batch.Attempt.RecordedBytes += _items.Length;
+        batch.Attempt.NewestRecord = lsn;
     }
 
     /// <summary>
@@ -108,16 +108,16 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         // A batch that has not started is checked as a whole by Resume.
         if (from == 0 || !batch.HasStamp) return false;
         long highest = store.Sessions.HighestOf(batch.Stamp.Id);
-        if (highest < batch.Stamp.Sequence) return !batch.NewestRecord.IsNone;
+        if (highest < batch.Stamp.Sequence) return !batch.Attempt.NewestRecord.IsNone;
         return highest > batch.Stamp.Sequence
             || store.Sessions.Judge(batch.Stamp, mayLeaveOut: true, out var newest, out _, out _) != SessionVerdict.Repeat
-            || newest != batch.NewestRecord;
+            || newest != batch.Attempt.NewestRecord;
     }
 
     /// <summary>Evaluated commands keep their replies. Only the other attempt knows the outcome of the rest.</summary>
     public static void Abandon(CommandBatch batch, int from)
     {
-        batch.MayBeAppended = true;
+        batch.Attempt.MayBeAppended = true;
         batch.RefuseUnanswered(from, ShardErrors.LeaderChanged);
     }
 
@@ -125,18 +125,18 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     public ReplyDependency RecordAnswers(CommandBatch batch)
     {
         int last = batch.Count - 1;
-        while (last > batch.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
-        if (last <= batch.RecordedThrough) return ReplyDependency.None;
+        while (last > batch.Attempt.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
+        if (last <= batch.Attempt.RecordedThrough) return ReplyDependency.None;
         EncodeReplies(batch, last);
         var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
         if (result.Appended)
         {
-            batch.CommandAt(last).AppendedLsn = result.Lsn.Value;
-            batch.RecordedThrough = last;
+            batch.Arguments[last].AppendedLsn = result.Lsn.Value;
+            batch.Attempt.RecordedThrough = last;
             return ReplyDependency.BlindWrite(result.Lsn, _policy);
         }
 
-        for (int i = batch.RecordedThrough + 1; i <= last; i++)
+        for (int i = batch.Attempt.RecordedThrough + 1; i <= last; i++)
             if (batch[i].IsWrite) batch.SetError(i, ShardErrors.Of(result.Refusal));
         return ReplyDependency.None;
     }
@@ -144,7 +144,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private void EncodeReplies(CommandBatch batch, int through, int bytesMax = SessionLimits.ReplyBytesMax)
     {
         _items.Reset();
-        int before = batch.RecordedThrough;
+        int before = batch.Attempt.RecordedThrough;
         for (int i = before + 1; i <= through; i++)
         {
             if (i != through && !HasAnswerToKeep(batch, i)) continue;
@@ -162,7 +162,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
     {
         int last = -1;
-        batch.RecordedBytes = items.Length;
+        batch.Attempt.RecordedBytes = items.Length;
         if (!isKept || !TryTakeReplies(ref items, batch, ref last) || !ReplyItems.Fits(items, batch, last))
         {
             if (batch.IsExplicit) SetApplied(batch, lsn);
@@ -170,8 +170,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
             return batch.Count;
         }
 
-        batch.RecordedThrough = last;
-        batch.NewestRecord = lsn;
+        batch.Attempt.RecordedThrough = last;
+        batch.Attempt.NewestRecord = lsn;
         for (int i = 0; i < last; i++)
             if (!batch.IsAnswered(i)) batch.SetError(i, ShardErrors.LeaderChanged);
         if (isNewest) return last + 1;
@@ -258,7 +258,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private void MoveRepliesToPage(CommandBatch batch, int index, StagedKeys? keys)
     {
         int bytes = 0;
-        for (int i = batch.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
+        for (int i = batch.Attempt.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
         if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !AllowsPages())) return;
         var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
@@ -296,5 +296,5 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
     /// <summary>After the first quarter of a sequence's bytes, the rest suffices for a reference in each remaining record.</summary>
     private bool FitsStamp(CommandBatch batch) =>
-        _items.Length <= (batch.RecordedBytes < SessionLimits.SequenceBytesMax / 4 ? SessionLimits.ReplyBytesMax : 10);
+        _items.Length <= (batch.Attempt.RecordedBytes < SessionLimits.SequenceBytesMax / 4 ? SessionLimits.ReplyBytesMax : 10);
 }

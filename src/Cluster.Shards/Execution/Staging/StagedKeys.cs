@@ -27,7 +27,7 @@ internal enum KeyView
 /// command when a value is not in memory, or when the command has used up its steps.
 /// Its public methods take names in the selected <see cref="Database"/>, or stored keys while none is selected.
 /// </summary>
-internal sealed partial class StagedKeys : IStagedKeys
+internal sealed class StagedKeys : IStagedKeys
 {
     /// <summary>The bytes that one evaluation may read on the actor. It blocks the shard meanwhile.</summary>
     private const long ReadBytesMax = 1L << 30;
@@ -50,6 +50,12 @@ internal sealed partial class StagedKeys : IStagedKeys
     private long _readBytes;
     private long _openedAt;
     private long _expiryBase;
+
+    public void SeeAllPending()
+    {
+        if (_view == KeyView.Newest) Seen = Lsn.Max(Seen, _store.LastPendingLsn);
+        HasReadWrites |= !Writes.Operations.IsEmpty;
+    }
 
     public StagedKeys(ShardStore store, HybridClock clock)
     {
@@ -77,6 +83,13 @@ internal sealed partial class StagedKeys : IStagedKeys
     public ReplyQuotes Quotes { get; }
 
     public int Shard { get; private set; }
+
+    public KeyView View => _view;
+
+    /// <summary>That of the selected database.</summary>
+    public int Space => _space;
+
+    private StagedScan Scan => field ??= new(this, _store);
 
     /// <summary>Null outside a cluster.</summary>
     public ShardRouter? Router { get; set; }
@@ -188,7 +201,7 @@ internal sealed partial class StagedKeys : IStagedKeys
     public ReadOnlySpan<byte> Stored(ReadOnlySpan<byte> name) => _keys.Of(_space, name);
 
     /// <summary>An expired key is deleted along with the other writes (S11).</summary>
-    private KeyLookup Lookup(ReadOnlySpan<byte> key) => Lookup(key, _store.HashOf(key));
+    public KeyLookup Lookup(ReadOnlySpan<byte> key) => Lookup(key, _store.HashOf(key));
 
     private KeyLookup Lookup(ReadOnlySpan<byte> key, in KeyHash hash)
     {
@@ -495,4 +508,13 @@ internal sealed partial class StagedKeys : IStagedKeys
             location = moved.Location;
         }
     }
+
+    public long CountKeys() => Scan.CountKeys();
+
+    public ulong RandomCursor() => Scan.RandomCursor();
+
+    public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false) =>
+        Scan.ScanKeys(cursor, count, type, names, deletesExpired);
+
+    ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => Scan.ScanSystemKeys(cursor, bytesMax, names);
 }

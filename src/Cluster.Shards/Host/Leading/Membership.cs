@@ -34,7 +34,7 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
 
         context.Logger.Info("{Change} {Node} on request, with the configuration at LSN {Lsn}",
             adds ? "adding" : "removing", node, lsn.Value);
-        batch.CommandAt(0).AppendedLsn = lsn.Value;
+        batch.Arguments[0].AppendedLsn = lsn.Value;
         batch.SetOk(0);
         waiting.Add(batch, ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum));
     }

@@ -78,8 +78,8 @@ internal sealed class PlacementDriver(
     public bool WatchDisk(long now)
     {
         var store = context.Store;
-        store.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
-        bool isFull = store.IsShortOfSpace, lacksHeadroom = !store.HasOwnHeadroom && context.AllowsLevel8;
+        store.Appender.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
+        bool isFull = store.Appender.IsShortOfSpace, lacksHeadroom = !store.Appender.HasOwnHeadroom && context.AllowsLevel8;
         if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
         (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, DueAt) = (isFull, lacksHeadroom, now);
         return true;

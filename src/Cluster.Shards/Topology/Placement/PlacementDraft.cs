@@ -21,7 +21,7 @@ internal sealed class DraftShard
 
     public MoveReason? Reason { get; set; }
 
-    /// <summary>This plan moves one of its replicas.</summary>
+    /// <summary>This plan relocates one of its replicas.</summary>
     public bool IsRelocating { get; set; }
 
     /// <summary>Whether it counts for the balance of the nodes. The meta shard and outgoing shards do not.</summary>
@@ -33,7 +33,7 @@ internal sealed class DraftShard
     public bool MayRelocate => IsSettled && HasLeader && !IsRelocating;
 }
 
-/// <summary>The working state of a plan: each node's planned load and moves in progress.</summary>
+/// <summary>The working state of a plan: each node's planned load and relocations in progress.</summary>
 internal sealed class PlacementDraft
 {
     private readonly Guid[] _ids;
@@ -88,7 +88,7 @@ internal sealed class PlacementDraft
     public int LiveVoters(DraftShard shard) =>
         shard.Voters.Count(n => Standings[n] is NodeAvailability.Serving or NodeAvailability.Draining);
 
-    /// <summary>PlacementPlanner.P2: both the receiver and the leader, which sends the snapshot, are below the move limit.</summary>
+    /// <summary>PlacementPlanner.P2: both the receiver and the leader, which sends the snapshot, are below their limit.</summary>
     public bool HasRoom(DraftShard shard, int to) => _open[to] < _input.MovesPerNode && _open[shard.Leader] < _input.MovesPerNode;
 
     /// <summary>PlacementPlanner.P5. The replicas that are on their way to the node count in full.</summary>
@@ -213,7 +213,7 @@ internal sealed class PlacementDraft
             if (taken.Desired.Count > 0) Leads[taken.Desired[0]]++;
         }
 
-        // Count the moves already in progress.
+        // Count the relocations already in progress.
         if (taken.HasLeader)
             foreach (int node in taken.Desired)
                 if (!taken.Voters.Contains(node)) Open(taken, node);

@@ -9,14 +9,14 @@ namespace Cluster.Actors.Topology.Placement;
 /// Invariants:
 /// P1 A shard gains, loses or exchanges one replica at a time. Nothing else is planned for it meanwhile, unless the new node is lost.
 /// P2 At most MovesPerNode replicas are being copied to or from one node.
-/// P3 A replica leaves a serving node only to improve the region spread, to balance the nodes, or because it is surplus. Each such move
+/// P3 A replica leaves a serving node only to improve the region spread, to balance the nodes, or because it is surplus. Each such step
 /// lowers (sum of squares per region over all shards, sum of squares of replicas per node), so planning terminates.
-/// P4 Nothing is planned for a shard without a leader, because only a leader can execute a move.
+/// P4 Nothing is planned for a shard without a leader, because only a leader can relocate a replica.
 /// P5 A node without memory for a shard's keys gets its replica only if the replica needs a place and no other node has the memory.
 /// </summary>
 public static class PlacementPlanner
 {
-    /// <summary>Returns the moves, most urgent first. It is empty if nothing can be improved beyond the moves in progress.</summary>
+    /// <summary>Returns the relocations, most urgent first. It is empty if nothing can be improved beyond those in progress.</summary>
     public static ImmutableArray<PlacementMove> Plan(PlannerInput input)
     {
         var draft = new PlacementDraft(input);

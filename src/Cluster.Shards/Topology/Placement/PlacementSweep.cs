@@ -22,7 +22,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     private readonly Dictionary<Guid, long> _knownSince = [];
     private long? _ledSince;
 
-    /// <summary>The last input that needed no moves. It is not planned again.</summary>
+    /// <summary>The last input that needed no relocations. It is not planned again.</summary>
     private (TopologyContent? Content, long Members, string Nodes) _done;
 
     /// <summary>Outlasts the leadership, because an event comes only once.</summary>

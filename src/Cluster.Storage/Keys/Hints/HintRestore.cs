@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;

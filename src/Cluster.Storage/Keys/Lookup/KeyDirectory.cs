@@ -1,5 +1,9 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Memory;
 
@@ -12,13 +16,15 @@ namespace Cluster.Storage.Keys;
 /// <remarks>
 /// A linear hash table of pages. An insert that exceeds the load limit splits one page, so the table never rehashes as a whole. After a
 /// crash the directory is rebuilt from the log.
+/// System keys, pages and garbage markers each live in a directory of their own, which counts, scans and expiry do not reach. So do the
+/// keys of each space but 0. Expiry times are only tracked: a key is removed when its delete commits.
 /// Invariants:
 /// I1 A replaced page stays readable and unchanged until every reader that may hold it has left its guard.
 /// I2 A split publishes the new page, then the bucket count, then the reduced page. A reader that misses a key therefore rereads the count
 ///   and retries if the key's bucket has changed.
 /// I3 <see cref="Clear"/> publishes an empty table. The old one never changes again.
 /// </remarks>
-public sealed unsafe partial class KeyDirectory : IDisposable
+public sealed unsafe class KeyDirectory : IDisposable
 {
     // Entries per page on average: small enough that growing a page copies about a kilobyte, large enough that page header,
     // allocator and pointer together cost one or two bytes per key.
@@ -30,6 +36,9 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     // Its pages are packed when it has lost three quarters of its keys, and at least this many.
     private const int DeletesBeforePacking = 8192;
 
+    // Most pages of a table of the right size end with 28 to 36 entries.
+    private const int FirstCapacityWhenExpected = 27;
+
     private readonly EpochDomain _epochs;
     private readonly PageReclaimer _reclaimer;
     private readonly ExpiryIndex _expiries = new();
@@ -38,6 +47,36 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     private long _pageBytes;
     private long _countMax;
     private long _nextToPack;
+
+    /// <summary>Makes one block of <see cref="PackedPages"/> if many keys have gone. False if it does nothing. Writer only.</summary>
+    internal bool Pack(MemoryBudget budget)
+    {
+        if (_count > _countMax / 4 || _countMax - _count < DeletesBeforePacking)
+        {
+            _nextToPack = 0;
+            foreach (var space in Spaces[1..])
+            {
+                if (space.Pack(budget))
+                    return true;
+            }
+
+            return _pages?.Pack(budget) == true || _system?.Pack(budget) == true;
+        }
+
+        if (!budget.Expect(PackedPages.Bytes))
+            return false;
+        _nextToPack = PackedPages.Pack(Table(), _nextToPack, _reclaimer, ref _pageBytes);
+        if (_nextToPack >= KeyTable.Buckets(Table()))
+            _countMax = _count;
+        return true;
+    }
+
+    private volatile KeyDirectory? _system;
+    private volatile KeyDirectory? _pages;
+    private volatile KeyDirectory? _markers;
+    private volatile KeyDirectory?[]? _bySpace;
+    private volatile KeyDirectory[] _spaces;
+    private bool _isExpecting;
 
     public KeyDirectory(EpochDomain epochs)
     {
@@ -51,6 +90,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
     internal LiveData? Live { get; init; }
 
     internal AccessClock Access { get; private init; } = new();
+
+    internal EpochDomain Epochs => _epochs;
 
     /// <summary>Number of keys in its own space. Any thread.</summary>
     public long Count => Volatile.Read(ref _count);
@@ -85,8 +126,8 @@ public sealed unsafe partial class KeyDirectory : IDisposable
         using var guard = _epochs.Enter();
         for (var i = 0; i < hashes.Length; i++)
         {
-            if (i % PrefetchMax == 0 && hashes.Length - i > 1)
-                Prefetch(hashes.Slice(i, Math.Min(PrefetchMax, hashes.Length - i)));
+            if (i % DirectoryLoad.PrefetchMax == 0 && hashes.Length - i > 1)
+                this.Prefetch(hashes.Slice(i, Math.Min(DirectoryLoad.PrefetchMax, hashes.Length - i)));
             found[i] = Find(hashes[i], out var location, out var expiresAt) ? new KeyLookup(true, Lsn.None, location, expiresAt) : default;
         }
     }
@@ -240,29 +281,6 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             space.Reclaim(tableBuckets);
     }
 
-    /// <summary>Makes one block of <see cref="PackedPages"/> if many keys have gone. False if it does nothing. Writer only.</summary>
-    internal bool Pack(MemoryBudget budget)
-    {
-        if (_count > _countMax / 4 || _countMax - _count < DeletesBeforePacking)
-        {
-            _nextToPack = 0;
-            foreach (var space in Spaces[1..])
-            {
-                if (space.Pack(budget))
-                    return true;
-            }
-
-            return _pages?.Pack(budget) == true || _system?.Pack(budget) == true;
-        }
-
-        if (!budget.Expect(PackedPages.Bytes))
-            return false;
-        _nextToPack = PackedPages.Pack(Table(), _nextToPack, _reclaimer, ref _pageBytes);
-        if (_nextToPack >= KeyTable.Buckets(Table()))
-            _countMax = _count;
-        return true;
-    }
-
     /// <summary>Waits for readers inside a guard; those that come later get an <see cref="ObjectDisposedException"/>.</summary>
     public void Dispose()
     {
@@ -307,7 +325,7 @@ public sealed unsafe partial class KeyDirectory : IDisposable
 
     private DirectoryEntry* EntryOf(in KeyHash hash)
     {
-        var table = (IsDelegated(hash) ? DirectoryOf(hash) ?? this : this).Table();
+        var table = TableOf(hash);
         var page = (KeyPage*)Volatile.Read(ref KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table))));
         return page != null && KeyPage.IndexOf(page, hash) is >= 0 and var index ? KeyPage.Entry(page, index) : null;
     }
@@ -409,10 +427,179 @@ public sealed unsafe partial class KeyDirectory : IDisposable
             _reclaimer.ReclaimTables(TableBucketsPerChange);
     }
 
-    private KeyTable* Table()
+    internal KeyTable* Table()
     {
         var table = (KeyTable*)Volatile.Read(ref _table);
         ObjectDisposedException.ThrowIf(table == null, this);
         return table;
     }
+
+    /// <summary>The table that would have the key.</summary>
+    internal KeyTable* TableOf(in KeyHash hash) => (IsDelegated(hash) ? DirectoryOf(hash) ?? this : this).Table();
+
+    /// <summary>This directory, and those of the other spaces that ever had a key, in the order of their numbers. Any thread.</summary>
+    internal ReadOnlySpan<KeyDirectory> Spaces => _spaces;
+
+    /// <summary>The space whose keys it holds.</summary>
+    internal int Number { get; private init; }
+
+    /// <summary>The number of pages. Any thread.</summary>
+    public long PageCount => _pages?.Count ?? 0;
+
+    /// <summary>Null if there never was one.</summary>
+    internal KeyDirectory? SystemKeys => _system;
+
+    /// <summary>Null if there never was a page.</summary>
+    internal KeyDirectory? Pages => _pages;
+
+    /// <summary>The garbage markers; null if there never was one.</summary>
+    internal KeyDirectory? Markers => _markers;
+
+    private bool HoldsHiddenKeys { get; init; }
+
+    private bool HoldsSystemKeys { get; init; }
+
+    /// <summary>The directory of space 0 looks after their memory.</summary>
+    private KeyDirectory? Owners => HoldsHiddenKeys || Number != 0 ? null : Live?.Owners;
+
+    private long HiddenBytes =>
+        (_system?.AllocatedBytes ?? 0) + (_pages?.AllocatedBytes ?? 0) + (_markers?.AllocatedBytes ?? 0) + (Owners?.AllocatedBytes ?? 0);
+
+    /// <summary>Null if the space never had a key. Any thread.</summary>
+    internal KeyDirectory? Space(int number) => number == 0 ? this : _bySpace?[number];
+
+    /// <summary>Adds up a figure of the spaces other than 0.</summary>
+    internal long SumOfSpaces(Func<KeyDirectory, long> figure)
+    {
+        long sum = 0;
+        foreach (var space in Spaces[1..])
+            sum += figure(space);
+        return sum;
+    }
+
+    /// <summary>The locations of all keys, hidden ones too, with the guarantees of <see cref="Scan"/>. Any thread.</summary>
+    internal IEnumerable<ValueLocation> AllLocations()
+    {
+        var found = new List<ValueLocation>();
+        foreach (var directory in _spaces.Concat([_system, _pages, _markers]).OfType<KeyDirectory>())
+        {
+            ulong cursor = 0;
+            do
+            {
+                found.Clear();
+                cursor = directory.Scan(cursor, count: 1024, found);
+                foreach (var location in found)
+                    yield return location;
+            }
+            while (cursor != 0);
+        }
+    }
+
+    private bool IsDelegated(in KeyHash hash) => hash.IsHidden ? !HoldsHiddenKeys : hash.Space != Number;
+
+    /// <summary>For a delegated key. Null if no key of its kind was stored yet.</summary>
+    private KeyDirectory? DirectoryOf(in KeyHash hash) =>
+        !hash.IsHidden ? Space(hash.Space) : hash.IsSystem ? _system : hash.IsMarker ? _markers : _pages;
+
+    /// <summary>Writer only.</summary>
+    private KeyDirectory OpenDirectoryOf(in KeyHash hash)
+    {
+        if (DirectoryOf(hash) is { } known)
+            return known;
+        if (!hash.IsHidden)
+        {
+            var space = new KeyDirectory(_epochs) { Usage = Usage, Live = Live, Access = Access, Number = hash.Space };
+            _spaces = [.. _spaces.Append(space).OrderBy(static one => one.Number)];
+            Volatile.Write(ref (_bySpace ??= new KeyDirectory?[SpaceKeys.Spaces])[hash.Space], space);
+            return space;
+        }
+
+        var created = new KeyDirectory(_epochs) { Usage = Usage, Live = Live, HoldsHiddenKeys = true, HoldsSystemKeys = hash.IsSystem };
+        return hash.IsSystem ? _system = created : hash.IsMarker ? _markers = created : _pages = created;
+    }
+
+    /// <summary>The number of keys with an expiry time. Any thread.</summary>
+    public long ExpiringCount => _expiries.Count;
+
+    /// <summary>When the first key expires, in µs since 1970; null if none does. Writer only.</summary>
+    public long? EarliestExpiry => _expiries.TryFirst(ExpiryTime.Lowest, out var first) ? first.At : null;
+
+    /// <summary>
+    /// Adds keys that have expired at <paramref name="now"/> to <paramref name="found"/>, earliest first. Visits up to
+    /// <paramref name="max"/> keys and advances the cursor, which wraps around at the end. Writer only; no disk access.
+    /// </summary>
+    public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
+    {
+        var table = Table();
+        var from = cursor.From;
+        for (; max > 0; max--)
+        {
+            if (!_expiries.TryFirst(from, out var time) || time.At > now)
+            {
+                cursor = default;
+                return;
+            }
+
+            // The index stores 32 bits of the hash, which identify the bucket while there are fewer than 2^32 buckets.
+            var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(time.HashBits, KeyTable.Buckets(table)));
+            var before = found.Count;
+            KeyPage.CollectExpiring(page, time.HashBits, time.At, found);
+            Invariant.Check(found.Count > before, "the expiry index holds only keys of the directory");
+            if (!time.TryNext(out from))
+            {
+                cursor = default;
+                return;
+            }
+        }
+
+        cursor = new ExpiryCursor(from);
+    }
+
+    private static ExpiryTime TimeOf(in KeyHash hash, long expiresAt) => new(expiresAt, (uint)hash.Low);
+
+    /// <summary>Live bytes per file; null if they are not tracked.</summary>
+    internal FileUsage? Usage { get; init; }
+
+    /// <summary>
+    /// Points a key at the copy that a merge made of its value. Returns false, changing nothing, if the key no longer points into the
+    /// merge's sources because it was overwritten or deleted. Writer only.
+    /// </summary>
+    internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to, out ValueLocation from)
+    {
+        from = default;
+        if (IsDelegated(hash))
+            return OpenDirectoryOf(hash).Move(hash, sources, to, out from);
+        var table = Table();
+        var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
+        var index = page == null ? -1 : KeyPage.IndexOf(page, hash);
+        if (index < 0)
+            return false;
+        from = KeyPage.Entry(page, index)->Location;
+        if (!sources.Holds(from.File))
+            return false;
+        KeyPage.SetLocation(page, index, to);
+        Usage?.Move(from, to, HoldsSystemKeys);
+        return true;
+    }
+
+    /// <summary>Presizes an empty directory for this many keys. Writer only.</summary>
+    internal void Expect(long keys)
+    {
+        if (_count > 0 || keys <= KeyTable.Buckets(Table()) * EntriesPerBucket)
+            return;
+        var old = Table();
+        Volatile.Write(ref _table, (nint)KeyTable.Allocate((keys + EntriesPerBucket - 1) / EntriesPerBucket));
+        _reclaimer.Retire(old, KeyTable.Bytes(old));
+        _isExpecting = true;
+    }
+
+    /// <summary>Ends the bulk load, so that new pages start small again. Writer only.</summary>
+    internal void EndExpecting() => _isExpecting = false;
+
+    /// <summary>
+    /// Adds key locations to <paramref name="found"/>, whole buckets at a time, until there are <paramref name="count"/>. Start with cursor
+    /// 0; returns the next cursor, or 0 at the end. A key that exists throughout the scan is returned exactly once. Any other key is
+    /// returned at most once per put. Any thread; takes bounded time.
+    /// </summary>
+    public ulong Scan(ulong cursor, int count, List<ValueLocation> found) => DirectoryScan.Scan(this, cursor, count, found);
 }

@@ -115,7 +115,7 @@ internal unsafe struct KeyPage
             var count = Volatile.Read(ref page->_count);
             for (var i = 0; i < count; i++)
             {
-                var place = KeyDirectory.Reverse(Entry(page, i)->Low);
+                var place = DirectoryScan.Reverse(Entry(page, i)->Low);
                 if (place >= from && (end == 0 || place < end))
                     found.Add(Entry(page, i)->Location);
             }

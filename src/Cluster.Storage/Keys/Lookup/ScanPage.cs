@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys;
@@ -9,6 +10,9 @@ namespace Cluster.Storage.Keys;
 /// </summary>
 public sealed class ScanPage : IDisposable
 {
+    /// <summary>How many keys a page may hold beyond the requested count. More than one bucket holds.</summary>
+    private const int ScanSurplusMax = 256;
+
     private readonly ValueFiles _files;
     private readonly List<ScannedKey> _keys;
     private readonly Dictionary<uint, ValuePin?> _pins = [];
@@ -44,5 +48,23 @@ public sealed class ScanPage : IDisposable
     {
         foreach (var pin in _pins.Values)
             pin?.Dispose();
+    }
+
+    internal static ScanPage Take(KeyState state, ValueFiles files, uint from, int count, bool withPending, uint step, int space)
+    {
+        var keys = new List<ScannedKey>();
+        var pending = withPending ? state.Overlay : null;
+        var end = pending is { WholeShardLsn.IsNone: false } || state.Directory.Space(space) is not { } directory
+            ? ScannedKey.EndPosition
+            : directory.ScanAsWriter(from, count, step, pending, keys);
+        pending?.CollectPuts(space, from, end, keys);
+        while (keys.Count - ScanSurplusMax > count && end - from >= 2L * step)
+        {
+            end -= (end - from) / step / 2 * step;
+            keys.RemoveAll(key => key.Position >= end);
+            keys.TrimExcess();
+        }
+
+        return new ScanPage(files, keys, end == ScannedKey.EndPosition ? 0 : (uint)end);
     }
 }

@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Lookup;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>A key of a <see cref="ScanPage"/>.</summary>
@@ -7,5 +9,5 @@ public readonly record struct ScannedKey(uint Position, ValueLocation Location)
     /// <summary>The position after all keys.</summary>
     internal const long EndPosition = 1L << 32;
 
-    public static uint PositionOf(in KeyHash hash) => (uint)(KeyDirectory.Reverse(hash.Low) >> 32);
+    public static uint PositionOf(in KeyHash hash) => (uint)(DirectoryScan.Reverse(hash.Low) >> 32);
 }

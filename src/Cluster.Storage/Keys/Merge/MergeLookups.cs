@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -8,10 +9,10 @@ namespace Cluster.Storage.Keys.Merge;
 /// </summary>
 internal sealed class MergeLookups(KeyState state)
 {
-    private readonly KeyHash[] _hashes = new KeyHash[KeyDirectory.PrefetchMax];
+    private readonly KeyHash[] _hashes = new KeyHash[DirectoryLoad.PrefetchMax];
 
     /// <summary>For each hash, the bytes of the batch or index from its key's operation or entry on.</summary>
-    private readonly int[] _places = new int[KeyDirectory.PrefetchMax];
+    private readonly int[] _places = new int[DirectoryLoad.PrefetchMax];
 
     private int _count;
     private int _taken;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Storage.Keys.Merge;
 
@@ -61,7 +62,7 @@ internal sealed class RelocationBatch
         if (!IsFull)
             return false;
         var end = Math.Min(_count, _applied + max);
-        Span<KeyHash> hashes = stackalloc KeyHash[KeyDirectory.PrefetchMax];
+        Span<KeyHash> hashes = stackalloc KeyHash[DirectoryLoad.PrefetchMax];
         while (_applied < end)
         {
             var group = _items.AsSpan(_applied, Math.Min(hashes.Length, end - _applied));

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Memory;
@@ -241,7 +242,7 @@ public sealed class PendingOverlay
     [SkipLocalsInit]
     private long Prefetch(Lsn commit, KeyDirectory directory)
     {
-        Span<KeyHash> hashes = stackalloc KeyHash[KeyDirectory.PrefetchMax];
+        Span<KeyHash> hashes = stackalloc KeyHash[DirectoryLoad.PrefetchMax];
         var count = 0;
         for (; count < Math.Min(hashes.Length, _entries.Count) && _entries[_entries.First + count].Lsn <= commit; count++)
             hashes[count] = _entries[_entries.First + count].Hash;

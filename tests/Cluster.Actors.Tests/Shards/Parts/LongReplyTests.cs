@@ -190,7 +190,7 @@ public sealed class LongReplyTests : PartTestKit
     private string[] Retry(Action<CommandBatch> fill)
     {
         var batch = Stamped(fill, _sequence);
-        batch.MayBeAppended = true;
+        batch.Attempt.MayBeAppended = true;
         var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         for (var held = new HeldBatch(batch); appender.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
         {

@@ -77,7 +77,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
         CommandBatch Append(int sequence, bool isRetry)
         {
             var batch = Batch(CommandKind.Append, "key"u8, "x"u8);
-            (batch.Stamp, batch.MayBeAppended) = (new SessionStamp(session, sequence), isRetry);
+            (batch.Stamp, batch.Attempt.MayBeAppended) = (new SessionStamp(session, sequence), isRetry);
             batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
             return batch;
         }

@@ -1,0 +1,80 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Remote;
+using Cluster.Actors.Dispatch;
+using Cluster.Actors.Peers.Requests;
+using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
+using Cluster.Actors.Topology;
+using Cluster.Actors.Wire;
+using Cluster.Shards.Host.Parking;
+using Cluster.Shards.PubSub;
+
+namespace Cluster.Actors.Peers;
+
+/// <summary>
+/// Exchanges clock readings with one peer. They ride on frames that are sent anyway. A peer of a build that cannot read them is judged by
+/// its frames' headers.
+/// </summary>
+internal sealed class LinkClocks(NodeClocks clocks, PeerSettings settings, LinkStatus status, Func<string> name, ILoggingAdapter log)
+{
+    private const long ReadingMicros = 200_000;
+
+    /// <summary>Consecutive slow readings, which span at least five seconds.</summary>
+    private const int SlowReadingsMax = 25;
+
+    private long _slowReadings;
+    private long _ownClockProcess;
+    private long _readingDueAt;
+    private bool _exchangesReadings;
+
+    public void Begin(bool exchangesReadings) => (_exchangesReadings, _readingDueAt) = (exchangesReadings, 0);
+
+    public bool IsAskedForReading => _exchangesReadings && _readingDueAt == 0;
+
+    /// <summary>The reading for the next frame, if one is due.</summary>
+    public ClockReading? TakeReading()
+    {
+        if (!_exchangesReadings || !TakeReadingTurn()) return null;
+        var reading = clocks.ReadingFor(status.Node);
+        _ownClockProcess = reading.Process;
+        return reading;
+    }
+
+    public void OnHeader(in PeerFrameHeader header)
+    {
+        clocks.Hybrid.Observe(header.Hlc);
+        if (_exchangesReadings || !TakeReadingTurn()) return;
+        clocks.HeardWall(status.Node, header.Wall);
+        status.SkewMicros = clocks.SkewOf(status.Node);
+    }
+
+    public void OnReading(ReadOnlyMemory<byte> body)
+    {
+        var reading = ClockReading.Read(body);
+        clocks.Heard(status.Node, reading);
+        status.SkewMicros = clocks.SkewOf(status.Node);
+        if (reading.Flags.HasFlag(ClockFlags.WantsAnswer)) _readingDueAt = 0;
+        if (reading.EchoProcess == _ownClockProcess)
+            NoteRoundTrip(TimeSpan.FromMicroseconds(clocks.Hybrid.Steady - reading.EchoSteady - reading.Held));
+    }
+
+    private bool TakeReadingTurn()
+    {
+        long now = clocks.Hybrid.Steady;
+        if (now < _readingDueAt) return false;
+        _readingDueAt = now + ReadingMicros;
+        return true;
+    }
+
+    /// <summary>Above one heartbeat, idle shards do not stay parked, and a burst of writes can cost a leader its majority.</summary>
+    private void NoteRoundTrip(TimeSpan roundTrip)
+    {
+        _slowReadings = roundTrip > settings.HeartbeatInterval ? _slowReadings + 1 : 0;
+        if (_slowReadings != SlowReadingsMax) return;
+        log.Warning("a round trip to {Node} takes {Millis:F0} ms, too long for replication: "
+            + "set cluster.election-timeout to {Seconds:F0}s or more on all nodes",
+            name(), roundTrip.TotalMilliseconds, Math.Ceiling(4 * roundTrip.TotalSeconds));
+    }
+}

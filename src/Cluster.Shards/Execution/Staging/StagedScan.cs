@@ -1,0 +1,157 @@
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Host.Status;
+using Cluster.Shards.PubSub;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Memory;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Execution.Staging;
+
+/// <summary>
+/// Counts and lists the keys of the selected database with the staged writes, in the order and with the cursors of SCAN. The result depends
+/// on every key, so the command's reply waits for all pending records.
+/// </summary>
+internal sealed class StagedScan(StagedKeys keys, ShardStore store)
+{
+    private readonly ByteBuffer _name = new();
+
+    public long CountKeys()
+    {
+        keys.SeeAllPending();
+        long count = keys.View == KeyView.Newest ? store.CountWithPending(keys.Space) : store.CountIn(keys.Space);
+        foreach (ref readonly var operation in keys.Writes.Operations)
+        {
+            keys.Keyspace.Spend();
+            var hash = store.HashOf(keys.Writes.KeyOf(operation));
+            if (hash.IsHidden || hash.Space != keys.Space) continue;
+            var stored = keys.View == KeyView.Newest ? store.Find(hash) : store.FindCommitted(hash);
+            count += (operation.Kind == KeyOperationKind.Put ? 1 : 0) - (stored.Found ? 1 : 0);
+        }
+
+        return count;
+    }
+
+    public ulong RandomCursor() => CursorAt((uint)keys.Random.NextInt64());
+
+    public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired)
+    {
+        keys.SeeAllPending();
+        keys.Keyspace.Spend(10 + count);
+        var given = ScanCursor.Of(cursor);
+        uint from = given.Epoch == ScanReader.EpochOf(store) ? given.Position : 0, next;
+        do names.Clear();
+        while (!TryAddStoredNames(from, count, type, names, deletesExpired, out next));
+
+        foreach (var (_, index) in keys.Writes.InScanOrder(from, unchecked(next - 1)))
+        {
+            ref readonly var operation = ref keys.Writes.Operations[index];
+            if (operation.Kind != KeyOperationKind.Put || (type is not null && type != KeyTags.TypeOf(operation.Tag))) continue;
+            keys.Keyspace.Spend();
+            bool hasExpired = operation.ExpiresAt != 0 && operation.ExpiresAt <= keys.ClusterTime;
+            if (keys.Writes.Hashes[index].Space == keys.Space && !hasExpired) AddName(keys.Writes.KeyOf(operation), names);
+        }
+
+        _name.Reset();
+        return next == 0 ? 0 : CursorAt(next);
+    }
+
+    /// <summary>A worker holds the shard, so it takes only the bucket whose names are on disk.</summary>
+    public ulong ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names)
+    {
+        const int StepsOfName = 20, StepsAim = 20_000;
+        keys.SeeAllPending();
+        var (given, found, steps) = (ScanCursor.Of(cursor), new List<ValueLocation>(), 0);
+        ulong from = cursor == CursorAt(given.Position) ? (ulong)given.Position << 32 : 0, next = from;
+        do
+        {
+            var (bucket, before) = (next, names.Length);
+            found.Clear();
+            do next = store.ScanSystemKeys(next, found);
+            while ((next >> 32) % ScanCursor.PositionStep != 0);
+            steps += 1 + found.Count;
+            foreach (var location in found)
+            {
+                if (location.ValueLength(0) > bytesMax) continue;
+                if (ReadName(location) != ValueReadOutcome.Copied)
+                {
+                    if (bucket == from && keys.View != KeyView.Frozen) throw new CommandInterruptedException();
+                    names.Truncate(before);
+                    return bucket == from
+                        ? throw new CommandLimitException("TRYAGAIN a merge has moved a key")
+                        : CursorAt((uint)(bucket >> 32));
+                }
+
+                AddName(_name.Span, names);
+                steps += StepsOfName;
+            }
+        }
+        while (next != 0 && steps < StepsAim && keys.View != KeyView.Frozen);
+
+        return next == 0 ? 0 : CursorAt((uint)(next >> 32));
+    }
+
+    private static void AddName(ReadOnlySpan<byte> key, ByteBuffer names)
+    {
+        var name = SpaceKeys.NameOf(key);
+        names.AppendVarint(name.Length);
+        names.Append(name);
+    }
+
+    private ulong CursorAt(uint position) => new ScanCursor(position, ScanReader.EpochOf(store), keys.Shard).Value;
+
+    /// <summary>Returns false if a merge has moved a key meanwhile.</summary>
+    private bool TryAddStoredNames(uint from, int count, KeyType? type, ByteBuffer names, bool deletesExpired, out uint next)
+    {
+        foreach (var location in StoredLocations(from, count, out next))
+        {
+            if (type is not null && type != KeyTags.TypeOf(location.Tag)) continue;
+            var outcome = ReadName(location);
+            if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
+            {
+                if (keys.View != KeyView.Frozen) throw new CommandInterruptedException();
+                keys.Checkpoint();
+                return false;
+            }
+
+            if (keys.Writes.TryFind(store.HashOf(_name.Span), out _)) continue;
+            if (outcome == ValueReadOutcome.Copied) AddName(_name.Span, names);
+            else if (deletesExpired) keys.Lookup(_name.Span);
+        }
+
+        return true;
+    }
+
+    private List<ValueLocation> StoredLocations(uint from, int count, out uint next)
+    {
+        var locations = new List<ValueLocation>();
+        if (keys.View == KeyView.Frozen)
+        {
+            ulong cursor = store.ScanCommitted((ulong)from << 32, count, locations, keys.Space);
+            while ((cursor >> 32) % ScanCursor.PositionStep != 0) cursor = store.ScanCommitted(cursor, 0, locations, keys.Space);
+            next = (uint)(cursor >> 32);
+            return locations;
+        }
+
+        using var page = store.TakeScanPage(from, count, withPending: keys.View == KeyView.Newest, ScanCursor.PositionStep, keys.Space);
+        foreach (var key in page.InOrder()) locations.Add(key.Location);
+        next = page.Next;
+        return locations;
+    }
+
+    private ValueReadOutcome ReadName(ValueLocation location)
+    {
+        for (int room = 256; ;)
+        {
+            keys.Keyspace.Spend(20 + room / 128);
+            _name.Clear();
+            var outcome = keys.View == KeyView.Frozen
+                ? store.ReadKey(location, _name.Reserve(room), out int length, keys.ClusterTime)
+                : store.ReadKeyFromMemory(location, _name.Reserve(room), out length, keys.ClusterTime);
+            _name.Truncate(length);
+            if (length <= room) return outcome;
+            room = length;
+        }
+    }
+}

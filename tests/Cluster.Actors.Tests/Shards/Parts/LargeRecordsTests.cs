@@ -24,7 +24,7 @@ public sealed class LargeRecordsTests
     private void Append(long lsn)
     {
         var batch = CommandBatch.Rent();
-        batch.CommandAt(batch.Add(CommandKind.Set, "key"u8, new byte[100])).AppendedLsn = lsn;
+        batch.Arguments[batch.Add(CommandKind.Set, "key"u8, new byte[100])].AppendedLsn = lsn;
         _records.Note(batch, 0, 1);
     }
 

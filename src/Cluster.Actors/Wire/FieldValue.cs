@@ -17,7 +17,8 @@ internal abstract class FieldValue
         if (type == typeof(TopologyContent)) return new TopologyValue(RecordShape.Of(type));
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
             return (FieldValue)Activator.CreateInstance(typeof(ListValue<>).MakeGenericType(type.GetGenericArguments()))!;
-        if (type.IsClass && type.IsSealed && type.Assembly == typeof(FieldValue).Assembly) return new RecordValue(RecordShape.Of(type));
+        bool isOfEngine = type.Assembly == typeof(FieldValue).Assembly || type.Assembly == typeof(TopologyContent).Assembly;
+        if (type.IsClass && type.IsSealed && isOfEngine) return new RecordValue(RecordShape.Of(type));
         throw new NotSupportedException($"a control message cannot have a field of type {type}");
     }
 

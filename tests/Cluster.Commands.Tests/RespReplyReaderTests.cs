@@ -32,6 +32,10 @@ public class RespReplyReaderTests
     public void Input_that_is_no_reply_is_refused(string input) =>
         Assert.Contains("not in the Redis protocol", Assert.Throws<IOException>(() => Read(new RespReplyReader(), input, 99)).Message);
 
+    [Fact]
+    public void Without_a_budget_a_reply_that_is_nested_too_deeply_is_refused_and_not_cut() =>
+        Assert.Throws<IOException>(() => Read(new RespReplyReader(), string.Concat(Enumerable.Repeat("*1\r\n", 17)) + ":1\r\n", 99));
+
     private static string Read(RespReplyReader reader, string input, int piece)
     {
         List<string> replies = [];

@@ -34,14 +34,14 @@ internal sealed record RespReply(char Kind, byte[] Bytes, List<RespReply>? Items
 /// <param name="itemBytesMax">What it keeps of any other string.</param>
 internal sealed class RespReplyReader(long budgetBytes = long.MaxValue, int stringBytesMax = int.MaxValue, int itemBytesMax = int.MaxValue)
 {
-    private const int DepthMax = 16, BytesPerItem = 64, LineBytesMax = 16 << 10;
+    private const int DepthMax = 16, BytesPerItem = 64, LineBytesMax = 64 << 10;
 
     /// <summary>No node sends a longer string. So a wrong length cannot make it allocate more.</summary>
     private const int KeptBytesMax = 65 << 20;
 
     private readonly List<byte> _line = [];
     private readonly Stack<(List<RespReply> Items, long Length)> _arrays = [];
-    private long _budget = budgetBytes;
+    private long _spent;
 
     /// <summary>The string that is arriving: its kept start, its length, and how much of it and its line end has come.</summary>
     private (byte[] Kept, long Length, long Taken)? _string;
@@ -68,7 +68,8 @@ internal sealed class RespReplyReader(long budgetBytes = long.MaxValue, int stri
     private RespReply? TakeLine(ref ReadOnlySpan<byte> input)
     {
         int end = input.IndexOf((byte)'\n');
-        _line.AddRange(input[..Math.Min(end < 0 ? input.Length : end, LineBytesMax - _line.Count)]);
+        int room = Math.Clamp(stringBytesMax, BytesPerItem, LineBytesMax) - _line.Count;
+        _line.AddRange(input[..Math.Min(end < 0 ? input.Length : end, room)]);
         input = end < 0 ? default : input[(end + 1)..];
         if (_line is not [(byte)'+' or (byte)'-' or (byte)':' or (byte)'$' or (byte)'*', ..]) throw NotResp();
         if (end < 0) return null;
@@ -90,17 +91,19 @@ internal sealed class RespReplyReader(long budgetBytes = long.MaxValue, int stri
             return null;
         }
 
-        _budget -= BytesPerItem + 1 + text.Length;
+        _spent += BytesPerItem + 1 + text.Length;
         if (length < 0) return kind is '$' or '*' ? new('_', []) : new(kind, text.ToArray());
         if (kind == '*')
         {
+            // Without a budget the caller expects every item.
+            if (_arrays.Count == DepthMax && budgetBytes == long.MaxValue) throw NotResp();
             _arrays.Push(([], length));
             return null;
         }
 
-        long kept = Math.Min(length, _arrays.Count == 0 && _budget > 0 ? stringBytesMax : itemBytesMax);
+        long kept = Math.Min(length, _arrays.Count == 0 && _spent < budgetBytes ? stringBytesMax : itemBytesMax);
         _string = (kept <= KeptBytesMax ? new byte[kept] : throw NotResp(), length, 0);
-        _budget -= kept;
+        _spent += kept;
         return null;
     }
 
@@ -126,7 +129,7 @@ internal sealed class RespReplyReader(long budgetBytes = long.MaxValue, int stri
             long missing = open.Length - open.Items.Count;
             if (missing > 0 && !_isCut)
             {
-                _isCut = _budget <= 0 || _arrays.Count > DepthMax;
+                _isCut = _spent >= budgetBytes || _arrays.Count > DepthMax;
                 _skipped = _isCut ? missing : 0;
                 return null;
             }

@@ -12,21 +12,16 @@ public static class FirstLeadership
     private const BindingFlags Declared =
         BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
-    /// <summary>Whole namespaces, with those inside them. A list of methods would go out of date unnoticed.</summary>
-    private static readonly string[] Places =
-    [
-        "Cluster.Replication", "Cluster.Actors.Shards", "Cluster.Shards.Host", "Cluster.Shards.Batches", "Cluster.Shards.Execution",
-        "Cluster.Shards.Reads", "Cluster.Shards.Followers", "Cluster.Shards.Upkeep", "Cluster.Shards.Clocks", "Cluster.Shards.Slots",
-        "Cluster.Storage.Store", "Cluster.Storage.Log", "Cluster.Storage.Threading", "Cluster.Storage.Sessions", "Cluster.Storage.State",
-    ];
+    /// <summary>The parts of Storage that only a leader may use first. A list of methods would go out of date unnoticed.</summary>
+    private static readonly string[] StorageFolders = ["Store", "Log", "Threading", "Sessions", "State"];
 
     /// <summary>Uses most of a core for up to a second. Do not call it on a dispatcher.</summary>
     public static void Prepare() => Prepare(
-        from layer in new[] { typeof(ReplicaCore), typeof(ShardReplica), typeof(ShardStore) }
-        from type in layer.Assembly.GetTypes()
-        where type.Namespace == typeof(ShardStore).Namespace
-            || Places.Any(place => type.Namespace?.StartsWith(place, StringComparison.Ordinal) == true)
-        select type);
+    [
+        .. typeof(ReplicaCore).Assembly.GetTypes(), .. typeof(ShardReplica).Assembly.GetTypes(),
+        .. typeof(ShardStore).Assembly.GetTypes().Where(type => type.Namespace?.Split('.') is [_, "Storage", .. var folders]
+            && (folders is [] || StorageFolders.Contains(folders[0]))),
+    ]);
 
     /// <summary>Skips generics, whose type arguments are unknown here, and delegates, which the runtime implements.</summary>
     public static void Prepare(IEnumerable<Type> types)

@@ -15,7 +15,7 @@ public sealed class ControlMessageTests(ControlFixture fixture) : IClassFixture<
 
     [Fact]
     public void Every_message_of_the_product_that_is_marked_as_one_is_in_the_table() =>
-        Assert.Empty(typeof(IControlMessage).Assembly.GetTypes().Where(t =>
+        Assert.Empty(typeof(IControlMessage).Assembly.GetTypes().Concat(typeof(ControlMessages).Assembly.GetTypes()).Where(t =>
             t.IsClass && t.IsAssignableTo(typeof(IControlMessage))).Except(ControlMessages.Types));
 
     [Fact]

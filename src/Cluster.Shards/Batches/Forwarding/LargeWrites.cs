@@ -76,7 +76,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
 
     /// <summary>
     /// Takes the large batch whose arguments have arrived or stalled, and the small batches after it in its lane. The first has
-    /// <see cref="CommandBatch.Arguments.AheadAt"/>. This node counts towards the majority.
+    /// <see cref="BatchArguments.AheadAt"/>. This node counts towards the majority.
     /// </summary>
     public bool TryTake(Guid? leader, int majority, long now, Queue<CommandBatch> into)
     {

@@ -175,7 +175,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
-        _api.WebConsole.Space = _storage.Environment.Space;
+        (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
         HttpExposure.Watch(_settings, _resp.Access, _log);

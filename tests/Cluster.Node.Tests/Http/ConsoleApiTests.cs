@@ -123,7 +123,63 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
         }
 
         Assert.Equal((500, 500), (seen.Count, seen.Distinct().Count()));
-        Assert.Equal([new(type, type)], (await GetAsync<KeyListDocument>(node.Admin, $"keys?db=2&type={type}")).Keys);
+        var listed = (await GetAsync<KeyListDocument>(node.Admin, $"keys?db=2&type={type}")).Keys.Single();
+        Assert.Equal((type, type), (listed.Key, listed.Type));
+    }
+
+    [Fact]
+    public async Task A_list_has_sizes_and_expiry_as_far_as_the_user_may_ask_for_them()
+    {
+        await RunAsync(node.Admin, 7, $"SET large {new string('x', 10_000)}", "SET brief x EX 5000");
+        var keys = (await GetAsync<KeyListDocument>(node.Admin, "keys?db=7&count=1000")).Keys;
+        Assert.InRange(keys[0].TtlMs!.Value, 4_000_000, 5_001_000);
+        Assert.InRange(keys[1].Bytes!.Value, 10_000, 11_000);
+
+        using var lister = await SignInAsync("-memory");
+        var only = (await GetAsync<KeyListDocument>(lister, "keys?db=7&key=large")).Keys;
+        Assert.Equal([new("large", "string", Bytes: null, TtlMs: -1)], only);
+        Assert.Equal(HttpStatusCode.Forbidden, (await node.App.GetAsync("keys?db=7&key=large")).StatusCode);
+    }
+
+    [Fact]
+    public async Task Of_concurrent_writes_with_the_same_check_exactly_one_runs()
+    {
+        await RunAsync(node.App, 8, "HSET app:h f old");
+        var responses = await Task.WhenAll(Enumerable.Range(0, 8).Select(writer => node.App.PostAsJsonAsync(
+            "commands?db=8", new CommandsRequest([$"HSET app:h f {writer}"], "app:h", [new("HGET app:h f", "old")]))));
+        Assert.Equal([200, .. Enumerable.Repeat(409, 7)], responses.Select(response => (int)response.StatusCode).Order());
+        int winner = Array.FindIndex(responses, response => response.IsSuccessStatusCode);
+        Assert.Equal($"{winner}", (await RunAsync(node.App, 8, "HGET app:h f"))[0].Text);
+    }
+
+    [Theory]
+    [InlineData("-multi", "SET k 1", HttpStatusCode.Forbidden)]
+    [InlineData("-watch", "SET k 1", HttpStatusCode.Forbidden)]
+    [InlineData("-del", "DEL k", HttpStatusCode.Forbidden)]
+    [InlineData("+@all", "DISCARD", HttpStatusCode.BadRequest)]
+    public async Task A_checked_write_never_runs_outside_its_transaction(string rule, string first, HttpStatusCode status)
+    {
+        using var editor = await SignInAsync(rule);
+        var request = new CommandsRequest([first, "SET k 2"], "k", [new("GET k", null)]);
+        using var response = await editor.PostAsJsonAsync("commands?db=9", request);
+        Assert.Equal((status, "nil"), (response.StatusCode, (await RunAsync(node.Admin, 9, "GET k"))[0].Type));
+    }
+
+    [Fact]
+    public async Task A_preview_moves_nothing_and_only_an_administrator_changes_the_cluster()
+    {
+        var preview = await GetAsync<ReshardPreview>(node.Admin, "reshard?goal=count&subject=256");
+        Assert.Equal((1, 256), (preview.Move, preview.Lines.Count(line => line.StartsWith("creates shard", StringComparison.Ordinal))));
+        Assert.True((await GetAsync<ReshardPreview>(node.Admin, "reshard?goal=split&subject=1")).CanBegin);
+        Assert.False((await GetAsync<ReshardPreview>(node.Admin, "reshard?goal=whole&subject=1")).CanBegin);
+        string[] mistakes = ["goal=split&subject=1&move=0", "goal=cancel&subject=1&move=1", "goal=count&subject=single&move=1"];
+        foreach (string wrong in mistakes)
+            Assert.Equal(HttpStatusCode.BadRequest, (await node.Admin.PostAsync($"reshard?{wrong}", null)).StatusCode);
+
+        foreach (string order in new[] { "replace?node=node-1", "forget?node=node-1", "reshard?goal=count&subject=2&move=1" })
+            Assert.Equal(HttpStatusCode.Forbidden, (await node.App.PostAsync(order, null)).StatusCode);
+        Assert.Equal(HttpStatusCode.Forbidden, (await node.App.DeleteAsync("reshard?move=1")).StatusCode);
+        Assert.StartsWith("move=0 ", (await RunAsync(node.Admin, 0, "CLUSTER RESHARD STATUS"))[0].Text);
     }
 
     [Fact]
@@ -205,6 +261,14 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
         var output = new StringWriter();
         Assert.Equal(0, await ClusterProgram.RunAsync(["top", "--once", "--http", node.Admin.BaseAddress!.Authority], output, output));
         Assert.Matches(@"(?s)One node holds the only copy.*\nnode-1 +\w+ +3/3 .*\n2 +node-1 ", output.ToString());
+    }
+
+    private async Task<HttpClient> SignInAsync(string rule)
+    {
+        await RunAsync(node.Admin, 0, $"ACL SETUSER other reset on >p http:view ~* +@all {rule}");
+        var client = new HttpClient { BaseAddress = node.Admin.BaseAddress };
+        client.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("other:p"u8));
+        return client;
     }
 
     private static async Task<T> GetAsync<T>(HttpClient client, string route) => await ReadAsync<T>(await client.GetAsync(route));

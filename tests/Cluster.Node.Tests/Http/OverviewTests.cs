@@ -33,6 +33,29 @@ public sealed class OverviewTests
     public void The_median_is_interpolated_within_its_bucket(long low, long high, long beyond, double? millis) =>
         Assert.Equal(millis, NodeRecorder.QuantileMillis([1000, 2000], [low, high, beyond], 0.5));
 
+    [Fact]
+    public void A_series_keeps_a_day_of_means_peaks_and_true_quantiles()
+    {
+        var series = new SampleSeries(TimeSpan.FromMinutes(5), TimeSpan.FromDays(1), [1000, 2000], ReadingAt(0));
+        const int End = 2 * 86_400 + 10;
+        for (int second = 2; second <= End; second += 2) series.Add(ReadingAt(second));
+
+        var all = series.Last(long.MaxValue, TimeSpan.FromSeconds(End));
+        Assert.InRange(all.Length, 288, 292);
+        Assert.InRange(all[0].AgeMs, 86_400_000, 87_400_000);
+        Assert.Equal(new UsageSample(10_000, CommandsPerSecond: 10, MedianMs: 1, P99Ms: 1.98, MemoryBytes: 900, DiskBytes: 7, 25), all[^2]);
+        Assert.Equal((0, 100), (all[^1].AgeMs, all[^1].MemoryBytes));
+        Assert.Equal([all[^1] with { AgeMs = 1000 }], series.Last(0, TimeSpan.FromSeconds(End + 1)));
+
+        // In each five minutes, the commands of the first half are fast and the others slow.
+        static UsageReading ReadingAt(int second)
+        {
+            long fast = 10 * (second / 300 * 150 + Math.Min(second % 300, 150));
+            var at = TimeSpan.FromSeconds(second);
+            return new(at, 10 * second, [fast, 10 * second - fast, 0], at / 4, second % 300 == 100 ? 900 : 100, 7);
+        }
+    }
+
     [Theory]
     [InlineData(80, 24)]
     [InlineData(1, 1)]

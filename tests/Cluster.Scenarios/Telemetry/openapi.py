@@ -67,6 +67,8 @@ call("runTransaction", {"commands": [{"command": "insert", "documents": [{}]}]})
 call("dropIndex", {"fields": "a"})
 call("findDocumentsByUrl", filter='{"a": 1}', sort="-a", pick="a", local="true")
 call("runCommands", {"commands": ["SET k v", "MGET k"]})
+call("runCommands", {"commands": ["SET k v"], "watch": "k", "expect": [{"command": "GET k", "reply": "v"}]})
+assert call("listKeys", count=1000)["keys"] == call("listKeys", key="k")["keys"]
 call("getValue", key="k")
 while not (archived := call("findKeyChanges", key="k")["changes"]):
     pass
@@ -81,6 +83,12 @@ call("dropJournal", journal="j")
 call("drainNode", node="one", status=400)
 call("endDrain", node="one")
 call("transferShard", shard=0, node="one")
+call("getOverview", seconds=86400, step=300)
+call("replaceNode", node="one", status=400)
+call("forgetNode", node="one", status=400)
+wish = {"goal": "whole", "subject": 1, "rate": "1MiB"}
+call("reshard", move=call("previewReshard", **wish)["move"], force="true", **wish)
+call("cancelReshard", move=1, status=400)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
 
 # All others need no arguments.

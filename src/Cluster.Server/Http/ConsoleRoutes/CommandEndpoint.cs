@@ -7,20 +7,28 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Cluster.Server.Http.ConsoleRoutes;
 
 /// <param name="Commands">Each is a line with the quotes and escapes of redis-cli.</param>
-internal sealed record CommandsRequest(string[] Commands);
+/// <param name="Watch">A key. With it the commands run as one transaction, and only while <paramref name="Expect"/> holds.</param>
+/// <param name="Expect">Commands that read that key, with the texts of their replies.</param>
+internal sealed record CommandsRequest(string[] Commands, string? Watch = null, CommandsRequest.Check[]? Expect = null)
+{
+    public sealed record Check(string Command, string? Reply);
+}
 
 internal sealed record CommandsDocument(CommandReply[] Replies);
 
 /// <summary>Runs commands for HTTP callers.</summary>
 internal sealed class CommandEndpoint(RespServices resp)
 {
-    private const int CommandsMax = 100, BodyBytesMax = 1 << 20, ReplyBytesMax = 128 << 10;
+    private const int CommandsMax = 100, BodyBytesMax = 1 << 20, ReplyBytesMax = 128 << 10, AttemptsMax = 5;
 
     public async Task<CommandsDocument> RunAsync(ConsoleRequest request)
     {
-        byte[][][] commands = [.. (await ReadAsync(request).ConfigureAwait(false)).Select(Split)];
+        var body = await ReadAsync(request).ConfigureAwait(false);
+        byte[][][] commands = [.. body.Commands.Select(Split)];
         RefuseUnfinished([.. commands.Select(words => CommandTable.Find(words[0])?.Name)]);
-        return new(await LocalClient.RunAsync(resp, request, request.Caller.User!, client => client.PipelineAsync(commands), ReplyBytesMax)
+        return new(await LocalClient.RunAsync(
+            resp, request, request.Caller.User!,
+            client => body.Watch is null ? client.PipelineAsync(commands) : RunCheckedAsync(client, body, commands), ReplyBytesMax)
             .ConfigureAwait(false));
     }
 
@@ -28,9 +36,31 @@ internal sealed class CommandEndpoint(RespServices resp)
     public Task<CommandReply> AdministerAsync(ConsoleRequest request, params object[] command) =>
         request.Caller.IsAnonymous && !request.Caller.MayRun(0, ConsoleRequest.Words(command))
             ? throw new RequestRefusedException(StatusCodes.Status401Unauthorized, "sign in as a user with the ACL rule http:admin")
-            : LocalClient.RunAsync(resp, request, Caller.Node.User!, client => client.CallAsync(command));
+            : LocalClient.RunAsync(resp, request, Caller.Node.User!, client => client.CallAsync(command), ReplyReader.Unbounded);
 
-    private static async Task<string[]> ReadAsync(ConsoleRequest request)
+    /// <summary>A change of the key that leaves the checks true, such as one of another field, only costs an attempt.</summary>
+    private static async Task<CommandReply[]> RunCheckedAsync(LocalClient client, CommandsRequest body, byte[][][] commands)
+    {
+        byte[][][] reads = [.. body.Expect!.Select(check => Split(check?.Command))];
+        if (reads.Concat(commands).Any(words => CommandTable.Find(words[0])?.Name is "multi" or "exec" or "discard" or "unwatch"))
+            throw ConsoleRequest.Invalid("with watch, the commands are a transaction already");
+        for (int attempt = 0; attempt < AttemptsMax; attempt++)
+        {
+            await client.CallAsync("WATCH", ByteText.Parse(body.Watch!)).ConfigureAwait(false);
+            foreach (var (check, reply) in body.Expect!.Zip(await client.PipelineAsync(reads).ConfigureAwait(false)))
+                if (reply.OrThrow() is not { Items: null, Omitted: null } || reply.Text != check.Reply)
+                    throw new RequestRefusedException(StatusCodes.Status409Conflict, "nothing was written: a check does not hold");
+
+            // Behind a refused MULTI in one pipeline, the commands would run unchecked.
+            await client.CallAsync("MULTI").ConfigureAwait(false);
+            var replies = await client.PipelineAsync([.. commands, ConsoleRequest.Words("EXEC")]).ConfigureAwait(false);
+            if (Array.ConvertAll(replies, reply => reply.OrThrow())[^1].Items is { } results) return results;
+        }
+
+        throw new RequestRefusedException(StatusCodes.Status409Conflict, "nothing was written: the key keeps changing");
+    }
+
+    private static async Task<CommandsRequest> ReadAsync(ConsoleRequest request)
     {
         string usage = $$"""expected {"commands": ["GET key"]} with 1 to {{CommandsMax}} commands, in at most 1 MiB""";
         var body = request.Context.Request.Body;
@@ -38,7 +68,10 @@ internal sealed class CommandEndpoint(RespServices resp)
         try
         {
             var read = await JsonSerializer.DeserializeAsync<CommandsRequest>(body, ApiJson.Compact, request.Aborted).ConfigureAwait(false);
-            return read is { Commands.Length: > 0 and <= CommandsMax } ? read.Commands : throw ConsoleRequest.Invalid(usage);
+            if (read?.Watch is null != read?.Expect is null) throw ConsoleRequest.Invalid("watch and expect go together");
+            return read is { Commands.Length: > 0 and <= CommandsMax, Expect: null or { Length: <= CommandsMax } }
+                ? read
+                : throw ConsoleRequest.Invalid(usage);
         }
         catch (Exception e) when (e is JsonException or BadHttpRequestException)
         {

@@ -1,4 +1,5 @@
 using Cluster.Actors;
+using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Server.Http.Health;
 using Cluster.Server.Http.Journals;
@@ -17,6 +18,8 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
     public NodeRecorder Recorder { get; } = new(resp);
 
     public SpaceGuard? Space { private get; set; }
+
+    public ClusterSettings? Settings { private get; set; }
 
     /// <summary>Null until the shards are known.</summary>
     public NodeShards? Shards { private get; set; }
@@ -37,6 +40,7 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Get, "/", context => ConsoleFiles.SendAsync(context, "index.html"), Right.Public),
             new(Get, "/console/{file}", context => ConsoleFiles.SendAsync(context, context.RouteValue("file")), Right.Public),
             new(Get, "/api/overview", Replying(OverviewAsync), Right.View),
+            new(Get, DiagnosisGatherer.Path, Replying(new DiagnosisGatherer(resp, health, peers, () => Settings).GetAsync), Right.View),
             new(Get, "/api/load", Replying(new LoadGatherer(resp, peers).GetAsync), Right.Keys),
             new(Get, "/api/load/large-keys", Replying(large.GetAsync), Right.Keys),
             new(Get, "/api/keys", Replying(keys.ListAsync), Right.Keys),
@@ -50,6 +54,11 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
             new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
             new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
+            new(Post, "/api/replace", Order(request => ["REPLACE", request.Text("node")]), Right.Admin),
+            new(Post, "/api/forget", Order(request => ["FORGET", request.Text("node")]), Right.Admin),
+            new(Get, ReshardEndpoint.Path, Replying(new ReshardEndpoint(resp, commands).PreviewAsync), Right.Admin),
+            new(Post, ReshardEndpoint.Path, Order(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
+            new(Delete, ReshardEndpoint.Path, Order(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
         ];
 
         RequestDelegate Order(Func<ConsoleRequest, string[]> words) =>
@@ -60,7 +69,8 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
     private async Task<object> OverviewAsync(ConsoleRequest request)
     {
         var caller = Caller.Of(request.Context);
-        var own = Recorder.Report(NodeAlarms.Of(resp, health).For(caller), Space?.FreeBytes(), request.Number("seconds"));
+        var own = Recorder.Report(
+            NodeAlarms.Of(resp, health).For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
         if (request.Context.IsLocalView()) return own;
         var topology = new TopologyGatherer(resp.NodeId, resp.Topology, peers).GatherAsync(PeerClient.BusyPatience);
         var others = await peers.AskOthersAsync(

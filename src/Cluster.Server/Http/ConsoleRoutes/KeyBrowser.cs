@@ -4,7 +4,9 @@ namespace Cluster.Server.Http.ConsoleRoutes;
 /// <param name="Next">The cursor of the next page, or null. A page may be empty although more follow.</param>
 internal sealed record KeyListDocument(KeyListDocument.KeyRow[] Keys, int TooLong, string? Next)
 {
-    public sealed record KeyRow(string Key, string Type);
+    /// <param name="Bytes">As MEMORY USAGE gives it. Absent if the caller may not run that.</param>
+    /// <param name="TtlMs">As PTTL gives it, so -1 without an expiry. Absent if the caller may not run that.</param>
+    public sealed record KeyRow(string Key, string Type, long? Bytes = null, long? TtlMs = null);
 }
 
 /// <summary>Lists and reads keys with ordinary commands, as the caller. The work of one request does not grow with the data.</summary>
@@ -14,6 +16,9 @@ internal sealed class KeyBrowser(RespServices resp)
 
     public Task<KeyListDocument> ListAsync(ConsoleRequest request) => AsCallerAsync(request, async client =>
     {
+        if (request.Context.Query("key") is not null)
+            return new(await RowsAsync(request, client, [ByteText.Of(request.Key)]).ConfigureAwait(false), TooLong: 0, Next: null);
+        int aim = (int)Math.Clamp(request.Number("count"), KeysAim, CountMax);
         var (context, names) = (request.Context, new List<string>());
         // A glob needs its doubled backslash as it is.
         byte[] pattern = ByteText.Parse(context.Query("match")?.Replace(@"\\", @"\\\\", StringComparison.Ordinal) ?? "*");
@@ -22,7 +27,7 @@ internal sealed class KeyBrowser(RespServices resp)
         int tooLong = 0, scans = 0, lookedAt = 0, received = 0;
         do
         {
-            int count = Math.Min(CountMax, KeysAim * ++scans);
+            int count = Math.Min(CountMax, aim * ++scans);
             var reply = (await client.CallAsync(["SCAN", cursor, "COUNT", count, .. filter]).ConfigureAwait(false)).Items!;
             (cursor, var found) = (reply[0].Text!, reply[1].Items!);
             (lookedAt, received) = (lookedAt + count, received + found.Length);
@@ -33,17 +38,33 @@ internal sealed class KeyBrowser(RespServices resp)
                 else tooLong++;
             }
         }
-        while (cursor != "0" && names.Count < KeysAim && lookedAt < LookedAtMax && received < NamesMax);
+        while (cursor != "0" && names.Count < aim && lookedAt < LookedAtMax && received < NamesMax);
 
-        names = [.. names.Distinct().Order(StringComparer.Ordinal)];
-        var types = await client.PipelineAsync([.. names.Select(name => ConsoleRequest.Words("TYPE", ByteText.Parse(name)))])
-            .ConfigureAwait(false);
-        var rows = names.Zip(types, (name, reply) => new KeyListDocument.KeyRow(name, reply.OrThrow().Text!));
-        return new KeyListDocument([.. rows.Where(row => row.Type != "none")], tooLong, cursor == "0" ? null : cursor);
+        var rows = await RowsAsync(request, client, [.. names.Distinct().Order(StringComparer.Ordinal)]).ConfigureAwait(false);
+        return new KeyListDocument(rows, tooLong, cursor == "0" ? null : cursor);
     });
 
     public Task<ValueDocument> ReadAsync(ConsoleRequest request) =>
         AsCallerAsync(request, client => ValueDocument.ReadAsync(client.CallAsync, request.Key, request.Context.Query("cursor")));
+
+    private static async Task<KeyListDocument.KeyRow[]> RowsAsync(ConsoleRequest request, LocalClient client, string[] names)
+    {
+        byte[][] keys = Array.ConvertAll(names, ByteText.Parse);
+        var types = await client.PipelineAsync([.. keys.Select(key => ConsoleRequest.Words("TYPE", key))]).ConfigureAwait(false);
+        long?[] sizes = await MeasureAsync("MEMORY", "USAGE").ConfigureAwait(false);
+        long?[] ttls = await MeasureAsync("PTTL").ConfigureAwait(false);
+        var rows = names.Select((name, i) => new KeyListDocument.KeyRow(name, types[i].OrThrow().Text!, sizes[i], ttls[i]));
+        return [.. rows.Where(row => row.Type != "none" && row.TtlMs != -2)];
+
+        // A refused command would fill ACL LOG. One key's error, such as for a damaged value, must not hide the others.
+        async Task<long?[]> MeasureAsync(params object[] command)
+        {
+            byte[][][] all = [.. keys.Select(key => ConsoleRequest.Words([.. command, key]))];
+            if (!all.All(words => request.Caller.MayRun(request.Database, words))) return new long?[all.Length];
+            var replies = await client.PipelineAsync(all).ConfigureAwait(false);
+            return Array.ConvertAll(replies, reply => reply.Type == "integer" ? reply.ToNumber() : (long?)null);
+        }
+    }
 
     private Task<T> AsCallerAsync<T>(ConsoleRequest request, Func<LocalClient, Task<T>> use) =>
         LocalClient.RunAsync(resp, request, request.Caller.User!, use);

@@ -13,8 +13,11 @@ internal sealed record NodeOverview(
 /// <param name="DiskFreeBytes">Null if the disk does not tell.</param>
 /// <param name="Samples">Oldest first.</param>
 internal sealed record NodeUsage(
-    string Version, long UptimeSeconds, int Clients, long MemoryLimitBytes, long? DiskFreeBytes, UsageSample[] Samples);
+    string Version, long UptimeSeconds, int Clients, long MemoryLimitBytes, long? DiskFreeBytes, UsageSample[] Samples, int? Cores = null);
 
-/// <summary>One interval of a node. Latencies are null without commands.</summary>
+/// <summary>One interval of a node. Latencies are null without commands. Memory and disk are the most in that interval.</summary>
 /// <param name="AgeMs">An age and not a time, so that no clocks have to agree.</param>
-internal sealed record UsageSample(long AgeMs, double CommandsPerSecond, double? MedianMs, double? P99Ms, long MemoryBytes, long DiskBytes);
+/// <param name="ProcessorPercent">Of all cores that the process may use. An older release sends none.</param>
+internal sealed record UsageSample(
+    long AgeMs, double CommandsPerSecond, double? MedianMs, double? P99Ms, long MemoryBytes, long DiskBytes,
+    double? ProcessorPercent = null);

@@ -4,23 +4,36 @@ using Cluster.Server.Http.Health;
 namespace Cluster.Server.Http.Overview;
 
 /// <summary>
-/// Keeps a node's recent load and events in memory, so that a console shows the past as soon as it opens. It reads published counters
-/// only, and wakes no shard. Thread-safe.
+/// Keeps a node's load of a day and its recent events in memory, so that a console shows the past as soon as it opens. It reads published
+/// counters only, and wakes no shard. Thread-safe.
 /// </summary>
-internal sealed class NodeRecorder(RespServices resp)
+internal sealed class NodeRecorder
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    private const int SamplesMax = 152;
-
+    private readonly RespServices _resp;
     private readonly Lock _lock = new();
-    private readonly Queue<(long At, UsageSample Sample)> _samples = new();
-    private readonly long[] _durations = new long[resp.Metrics.CommandDurations.BoundsMicros.Length + 1];
+    private readonly SampleSeries[] _series;
     private readonly Dictionary<int, (long Total, double PerSecond)> _operations = [];
-    private long _at = Stopwatch.GetTimestamp();
-    private long _commands;
+    private TimeSpan _at = Now;
+
+    public NodeRecorder(RespServices resp)
+    {
+        _resp = resp;
+        long[] bounds = [.. resp.Metrics.CommandDurations.BoundsMicros];
+        var start = new UsageReading(_at, Commands: 0, new long[bounds.Length + 1], ProcessorTime, MemoryBytes: 0, DiskBytes: 0);
+        _series =
+        [
+            new(Interval, TimeSpan.FromMinutes(5), bounds, start), new(TimeSpan.FromSeconds(30), TimeSpan.FromHours(1), bounds, start),
+            new(TimeSpan.FromMinutes(5), TimeSpan.FromDays(1), bounds, start),
+        ];
+    }
 
     public ClusterEvents Events { get; } = new();
+
+    private static TimeSpan Now => Stopwatch.GetElapsedTime(startingTimestamp: 0);
+
+    private static TimeSpan ProcessorTime => Environment.CpuUsage.TotalTime / Environment.ProcessorCount;
 
     /// <summary>Interpolates within a bucket, as Prometheus does. Null without counts.</summary>
     public static double? QuantileMillis(ReadOnlySpan<long> boundsMicros, long[] counts, double share)
@@ -37,34 +50,32 @@ internal sealed class NodeRecorder(RespServices resp)
     {
         lock (_lock)
         {
-            var elapsed = Stopwatch.GetElapsedTime(_at);
+            var elapsed = Now - _at;
             if (elapsed < Interval / 2) return; // Ticks pile up during a pause.
-            _at = Stopwatch.GetTimestamp();
-            if (_samples.Count == SamplesMax) _samples.Dequeue();
-            _samples.Enqueue((_at, Sample(elapsed.TotalSeconds)));
-            if (resp.Backend is not { } backend) return;
+            _at += elapsed;
+            var reading = Read(elapsed.TotalSeconds);
+            foreach (var series in _series) series.Add(reading);
+            if (_resp.Backend is not { } backend) return;
             var unlinked = backend.Links.All.Where(link => !link.Connected).Select(link => link.Node).ToHashSet();
-            Events.Observe(resp.Topology.Current, unlinked, DateTime.UtcNow);
+            Events.Observe(_resp.Topology.Current, unlinked, DateTime.UtcNow);
         }
     }
 
     /// <param name="seconds">How far back the samples go. The newest one is always there.</param>
-    public NodeOverview Report(NodeFindings findings, long? diskFreeBytes, long seconds)
+    /// <param name="step">The least seconds of a sample, up to the longest that there are.</param>
+    public NodeOverview Report(NodeFindings findings, long? diskFreeBytes, long seconds, long step)
     {
         lock (_lock)
         {
-            var samples =
-                from taken in _samples
-                let age = Stopwatch.GetElapsedTime(taken.At)
-                where taken.At == _at || age.TotalSeconds <= seconds
-                select taken.Sample with { AgeMs = (long)age.TotalMilliseconds };
+            var samples = (Array.Find(_series, series => series.Step.TotalSeconds >= step) ?? _series[^1]).Last(seconds, Now);
             var replicas = Cells().Where(cell => cell.IsRunning).Select(cell => new NodeOverview.ReplicaUsage(
                 cell.Shard, cell.Keys, cell.Storage?.LiveBytes, _operations.GetValueOrDefault(cell.Shard).PerSecond,
                 cell.Report is { Leads: true } report ? report.Replicas.ToDictionary(one => one.Node, one => one.LagRecords) : []));
-            long uptime = (long)(DateTimeOffset.UtcNow - resp.StartedAt).TotalSeconds;
+            long uptime = (long)(DateTimeOffset.UtcNow - _resp.StartedAt).TotalSeconds;
             var usage = new NodeUsage(
-                resp.Version, uptime, resp.Clients.Count, MemoryBudget.OfProcess.Plan.Bytes, diskFreeBytes, [.. samples]);
-            return new(resp.NodeId, findings.Texts(), usage, [.. replicas], findings);
+                _resp.Version, uptime, _resp.Clients.Count, MemoryBudget.OfProcess.Plan.Bytes, diskFreeBytes, samples,
+                Environment.ProcessorCount);
+            return new(_resp.NodeId, findings.Texts(), usage, [.. replicas], findings);
         }
     }
 
@@ -75,13 +86,9 @@ internal sealed class NodeRecorder(RespServices resp)
             return _operations.Where(shard => shard.Value.PerSecond > 0).ToDictionary(shard => shard.Key, shard => shard.Value.PerSecond);
     }
 
-    private UsageSample Sample(double seconds)
+    private UsageReading Read(double seconds)
     {
-        var histogram = resp.Metrics.CommandDurations;
-        long[] added = new long[_durations.Length];
-        for (int i = 0; i < added.Length; i++) _durations[i] += added[i] = histogram.CountOf(i) - _durations[i];
-        long commands = resp.Metrics.Commands - _commands, disk = 0;
-        _commands += commands;
+        long disk = 0;
         foreach (var cell in Cells())
         {
             long total = cell.Counters.Reads + cell.Counters.Writes;
@@ -89,10 +96,10 @@ internal sealed class NodeRecorder(RespServices resp)
             if (cell is { HasLocalReplica: true, Storage: { } files }) disk += files.LogBytes + files.DataBytes;
         }
 
-        return new(
-            AgeMs: 0, Math.Round(commands / seconds, 1), QuantileMillis(histogram.BoundsMicros, added, 0.5),
-            QuantileMillis(histogram.BoundsMicros, added, 0.99), MemoryBudget.OfProcess.UsedBytes, disk);
+        var histogram = _resp.Metrics.CommandDurations;
+        long[] durations = [.. Enumerable.Range(0, histogram.BoundsMicros.Length + 1).Select(histogram.CountOf)];
+        return new(_at, _resp.Metrics.Commands, durations, ProcessorTime, MemoryBudget.OfProcess.UsedBytes, disk);
     }
 
-    private IEnumerable<ShardCell> Cells() => resp.Backend?.Directory.Running ?? [];
+    private IEnumerable<ShardCell> Cells() => _resp.Backend?.Directory.Running ?? [];
 }

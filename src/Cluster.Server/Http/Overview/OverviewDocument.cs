@@ -13,7 +13,7 @@ namespace Cluster.Server.Http.Overview;
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
-    MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null)
+    MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(
@@ -22,9 +22,10 @@ internal sealed record OverviewDocument(
 
     /// <param name="Leader">Null unless it answers and has a majority.</param>
     /// <param name="Spare">How many more of its voters may fail; -1 without a leader.</param>
+    /// <param name="Range">Its databases and hash slots, in words.</param>
     public sealed record ShardRow(
         int Shard, string? Leader, int Spare, long? Keys, long? Bytes, double OperationsPerSecond, ReplicaRow[] Replicas,
-        ReplicaRow[]? Readers = null);
+        ReplicaRow[]? Readers = null, long? Term = null, string? Range = null);
 
     /// <param name="State">leader, follower, reader, behind, full, down, or waiting for a leader.</param>
     public sealed record ReplicaRow(string Node, string State, bool Votes, long? LagRecords);
@@ -39,11 +40,14 @@ internal sealed record OverviewDocument(
         var nodes = health.Nodes.Zip(status.Nodes, (node, row) => new NodeRow(
             row.Name, row.Status, row.Duty!, row.Resp, row.Replicas, row.Leads, reports.GetValueOrDefault(node.Id)?.Usage,
             row.MayStop, row.NeededBecause, row.Role, row.Lag));
+        var ranges = topology.Serving.ToDictionary(shard => shard.Shard, shard => $"{topology.KeysOf(shard)}");
+        var shards = health.Serving.Select(shard =>
+            RowOf(health, shard, [.. replicas[shard.Shard]]) with { Range = ranges.GetValueOrDefault(shard.Shard) });
         var verdict = status.Verdict!;
         return new(
             self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
-            [.. health.Serving.Select(shard => RowOf(health, shard, [.. replicas[shard.Shard]]))], verdict.Alarms, Events: [],
-            status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null);
+            [.. shards], verdict.Alarms, Events: [],
+            status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null, topology.Epoch, topology.Level);
     }
 
     private static ShardRow RowOf(ClusterHealth health, ShardFacts shard, NodeOverview.ReplicaUsage[] reported)
@@ -51,7 +55,7 @@ internal sealed record OverviewDocument(
         var (best, leader) = (reported.MaxBy(replica => replica.Lags.Count), shard.Leader);
         return new(
             shard.Shard, leader?.Name, health.SpareOf(shard), best?.Keys, best?.Bytes, reported.Sum(replica => replica.OperationsPerSecond),
-            RowsOf(shard.Replicas), shard.Readers is [] ? null : RowsOf(shard.Readers));
+            RowsOf(shard.Replicas), shard.Readers is [] ? null : RowsOf(shard.Readers), shard.Term);
 
         ReplicaRow[] RowsOf(ReplicaFacts[] replicas) => Array.ConvertAll(replicas, replica => new ReplicaRow(
             replica.Node.Name, StateOf(replica, leader), replica.Votes,

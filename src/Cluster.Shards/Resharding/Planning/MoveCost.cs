@@ -9,7 +9,7 @@ namespace Cluster.Shards.Resharding.Planning;
 /// <summary>What the copies of a move take on each node while the parents still exist, and whether they fit. Pure.</summary>
 internal sealed class MoveCost
 {
-    public const string DoesNotFit = "the move does not fit";
+    public const string Fits = "it fits", DoesNotFit = "the move does not fit";
 
     /// <summary>About what a replica takes before it has any keys.</summary>
     private const long ReplicaBytes = 256 << 10;
@@ -76,7 +76,7 @@ internal sealed class MoveCost
                 + $"and {SizeText(node.Memory)} of memory ({SizeText(node.MemoryRoom)} to spare)");
         foreach (var node in _nodes.Where(static node => node.Memory + (node.Shards * BusyBytes) > node.MemoryRoom))
             Line($"{node.Name} may lack memory if its new shards are all busy: that takes {SizeText(node.Shards * BusyBytes)} more");
-        Line(Refusal.Length == 0 ? "it fits" : Refusal["ERR ".Length..]);
+        Line(Refusal.Length == 0 ? Fits : Refusal["ERR ".Length..]);
         return text.ToString();
 
         void Line(string line) => text.Append(CultureInfo.InvariantCulture, $"{line}\r\n");

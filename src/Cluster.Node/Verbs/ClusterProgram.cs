@@ -53,6 +53,7 @@ internal static class ClusterProgram
         root.Add(StatusVerb.Create());
         root.Add(StatusVerb.CreateNodes());
         root.Add(TopVerb.Create());
+        root.Add(DiagnoseVerb.Create());
         root.Add(VerifyVerb.Create());
         root.Add(RepairVerb.Create());
         root.Add(UnsafeRecoverVerb.Create());

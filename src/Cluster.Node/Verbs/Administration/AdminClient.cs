@@ -30,6 +30,9 @@ internal static class AdminClient
                 : throw new NodeRefusedException($"--at or --http: expected HOST:PORT or https://HOST:PORT, got '{address}'");
     }
 
+    /// <summary>Where the routes begin. A path counts only as a proxy's prefix, which ends in a slash.</summary>
+    public static Uri RootOf(string address) => new(UrlOf(address), address.EndsWith('/') ? "." : "/");
+
     /// <exception cref="ApiErrorException">The node has sent an error in place of the document.</exception>
     public static async Task<T> AskAsync<T>(Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation)
     {

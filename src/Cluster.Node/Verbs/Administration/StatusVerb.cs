@@ -19,8 +19,7 @@ internal static class StatusVerb
         var command = new Command(name, description) { http, json };
         command.SetAction(async (parsed, cancellation) =>
         {
-            string address = parsed.GetValue(http)!;
-            var node = new Uri(AdminClient.UrlOf(address), address.EndsWith('/') ? "." : "/"); // A proxy's prefix ends in a slash.
+            var node = AdminClient.RootOf(parsed.GetValue(http)!);
             var status = await AdminClient.AskAsync<ClusterStatus>(node, HttpMethod.Get, StatusGatherer.Path, Patience, cancellation)
                 .ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;

@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Scenarios;
 
 /// <summary>
-/// The console in Chromium. Each step is in Browser/steps.cjs, and fails if the page logs an error or axe finds something serious.
+/// The console in Chromium. Each step is in the folder Browser, and fails if the page logs an error or axe finds something serious.
 /// They run alone, because other scenarios add network interfaces.
 /// </summary>
 [Trait("Tier", "2")]
@@ -19,16 +19,18 @@ public sealed class ConsoleScenarios
         using var cluster = new ThreeNodes(
             "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
         using var browser = await OpenAsync(cluster);
-        await RunAsync(browser, "overview overview-3", "hostileText", "stores", "journals", "deleteKey");
+        await RunAsync(browser, "overview overview-3", "nodePage", "hostileText", "stores", "journals");
+        await RunAsync(browser, "tree", "editString", "editElements", "documents", "sql", "deleteKey");
         await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
         await RunAsync(browser, "bringBackByClicks", "administer", "otherOrigin", "signIn");
 
         using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("CLUSTER", "TRANSFER", "1", "node-2")).IsOk);
         await RunAsync(browser, "settled");
         await cluster.All[1].Process!.KillAsync();
-        await RunAsync(browser, "killedLeader node-2");
+        await RunAsync(browser, "killedLeader node-2", "replaceAndForget node-2");
         await cluster.All[2].Process!.KillAsync();
         await RunAsync(browser, "noQuorum");
+        DiagnoseWithoutQuorum(cluster.All[0]);
         await cluster.All[0].Process!.KillAsync();
         await RunAsync(browser, "noContact");
         await browser.FinishAsync();
@@ -41,8 +43,19 @@ public sealed class ConsoleScenarios
         using var cluster = new ThreeNodes($"cluster.shards={shards}", "cluster.write-timeout=30s");
         using var browser = await OpenAsync(cluster);
         for (int first = 0; first < keys; first += 100_000) await RunAsync(browser, $"fill {first}");
-        await RunAsync(browser, $"overview overview-{shards}", "largeData", "drainAndResume");
+        await RunAsync(browser, $"overview overview-{shards}", "largeData", "reshard", "drainAndResume");
         await browser.FinishAsync();
+    }
+
+    private static void DiagnoseWithoutQuorum(Member node)
+    {
+        using var folder = new Folder();
+        string path = Path.Combine(folder.Path, "report.json");
+        Assert.Null(Shell.Try(NodeProcess.DefaultProgram, "diagnose", path, "--at", $"127.0.0.1:{node.RespPort}"));
+        string report = File.ReadAllText(path);
+        Assert.Contains("the details of node-3, which does not answer", report);
+        Assert.Contains("\"health\": \"unavailable\"", report);
+        Assert.DoesNotContain("onerror", report);
     }
 
     private static async Task<ChildProcess> OpenAsync(ThreeNodes cluster)

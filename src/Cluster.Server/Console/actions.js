@@ -1,16 +1,19 @@
 // Administrative actions, each with a preview.
-/** @import { NodeRow, Overview, Shard } from './live.js' */
+/** @import { Move, NodeRow, Overview, Shard } from './live.js' */
 import { ask, request } from './api.js';
 import { h } from './dom.js';
-import { bytes, counted, sum } from './format.js';
-import { confirmAction, facts, field, notice, select } from './parts.js';
+import { bytes, capital, counted, sum } from './format.js';
+import { live } from './live.js';
+import { confirmAction, facts, field, input, notice, prose, scroller, select } from './parts.js';
+
+/** @typedef {{ leaders: number, replicas: number, bytes: number, copies: number, lowersCopies: boolean, warnings: string[] }} Cost */
 
 /** @param {Shard[]} shards */
 const sizeOf = shards => bytes(sum(shards.map(shard => shard.bytes ?? 0)));
 
 /** @param {NodeRow} node */
 export async function drain(node) {
-  /** @type {{ leaders: number, replicas: number, bytes: number, copies: number, warnings: string[] } | Error} */
+  /** @type {Cost | Error} */
   const cost = await ask('drain', { node: node.name }).catch(error => error);
   confirmAction({
     title: `Drain ${node.name}?`,
@@ -36,6 +39,95 @@ export const endDrain = node => confirmAction({
   preview: h('p', '', `The drain ends. The node has ${counted(node.replicas, 'replica')} left, and gets its share again.`),
   verb: 'Resume',
   run: () => request('drain', { node: node.name }, { method: 'DELETE' }).then(() => `${node.name} serves again.`),
+});
+
+/** Opens the dialog once the preview is known. @param {string} title @param {() => Promise<Parameters<typeof confirmAction>[0]>} plan */
+async function previewed(title, plan) {
+  const action = await plan().catch(error => ({ title, preview: notice('bad', error.message) }));
+  if (!document.querySelector('dialog')) confirmAction(action);
+}
+
+/** An order names a node by its id, because a new node may take its name while the dialog is open. @param {string} name */
+async function memberOf(name) {
+  /** @type {{ nodes: { id: string, name: string }[], placement: { nodes: { node: string, replicas: number }[] } }} */
+  const { nodes, placement } = await ask('topology');
+  const [id, replicas] = [nodes.find(one => one.name === name)?.id, placement.nodes.find(one => one.node === name)?.replicas];
+  if (!id || replicas === undefined) throw new Error(`${name} is no longer in the cluster.`);
+  return { id, replicas };
+}
+
+/** @param {NodeRow} node */
+export function replace({ name, status }) {
+  const title = `Replace ${name}?`;
+  return previewed(title, async () => {
+    if (status !== 'unreachable') return { title, preview: notice('warn', `${name} answers. To empty a running node, drain it.`) };
+    const { id, replicas } = await memberOf(name);
+    if (replicas === 0) return { title, preview: notice('warn', `${name} has no replicas left. To remove it, forget it.`) };
+    /** @type {Cost} */
+    const cost = await ask('drain', { node: id });
+    return {
+      title,
+      preview: [
+        h('p', '', prose('Other nodes re-create its replicas now, and not after `cluster.replace-after`. It stays a member.')),
+        facts([['Its data replicas', cost.replicas], ['Data to copy', bytes(cost.bytes)], ['Copies on running nodes', cost.copies]]),
+        cost.lowersCopies && notice('warn', 'No other node can take its replicas. They are re-created when you add a node.'),
+        live.overview?.shards.some(shard => !shard.leader) && notice('warn', 'A shard without a leader gets no new replica.'),
+      ],
+      verb: 'Replace',
+      run: () => request('replace', { node: id }, { method: 'POST' }).then(() => `${name} is given up.`),
+    };
+  });
+}
+
+/** @param {NodeRow} node */
+export function forget({ name, status }) {
+  const title = `Forget ${name}?`;
+  return previewed(title, async () => {
+    const [{ id, replicas }, typed] = [await memberOf(name), input({})];
+    if (replicas > 0) return { title, preview: notice('warn', `${name} still has ${counted(replicas, 'replica')}. Drain it first.`) };
+    return {
+      title,
+      preview: [
+        h('p', '', 'It has no replicas, so no data is lost. It leaves the cluster for good: its data folder can never rejoin.'),
+        status !== 'unreachable' && notice('warn', 'It is still running. Stop it first.'), field('Type its name', typed),
+      ],
+      verb: 'Forget',
+      isDangerous: true,
+      async run() {
+        if (typed.value.trim() !== name) throw new Error(`Type ${name} to forget it.`);
+        await request('forget', { node: id }, { method: 'POST' });
+        return `${name} is forgotten.`;
+      },
+    };
+  });
+}
+
+/** @param {{ goal: string, subject: number, rate?: string }} wish */
+export const reshard = wish => previewed('Reshard?', async () => {
+  /** @type {{ move: number, canBegin: boolean, lines: string[] }} */
+  const { move, canBegin, lines } = await ask('reshard', wish);
+  const force = h('input', { type: 'checkbox' });
+  const { kept = [], changed = [] } = Object.groupBy(lines.slice(0, -1), line => line.startsWith('keeps ') ? 'kept' : 'changed');
+  const steps = [...changed, ...kept.length > 0 ? [`leaves ${counted(kept.length, 'shard')} untouched`] : []]
+    .map(line => h('li', '', line.replace(/^(retires|creates|leaves) /, capital)));
+  const preview = [
+    steps.length > 0 && scroller('Plan', h('ul', 'plan', steps)), notice(canBegin ? 'good' : 'warn', `${capital(lines.at(-1) ?? '')}.`),
+  ];
+  return !canBegin ? { title: 'Reshard?', preview } : {
+    title: 'Reshard?',
+    preview: [...preview, h('label', 'check', force, 'Go on even if a running application would then get CROSSSLOT')],
+    verb: 'Reshard',
+    run: () => request('reshard', { ...wish, move, force: force.checked }, { method: 'POST' }).then(() => `Move ${move} has begun.`),
+  };
+});
+
+/** @param {Move} move */
+export const cancelMove = ({ move, copiedBytes }) => confirmAction({
+  title: `Cancel move ${move}?`,
+  preview: h('p', '', `The old shards go on serving, and the copy of ${bytes(copiedBytes)} is deleted. A move that is sealed finishes.`),
+  verb: 'Cancel move',
+  isDangerous: true,
+  run: () => request('reshard', { move }, { method: 'DELETE' }).then(() => 'It is ordered. The list of moves shows the outcome.'),
 });
 
 /** @param {Shard} shard */

@@ -32,7 +32,9 @@ export async function request(path, query = {}, { method, body, signal } = {}) {
   if (response.ok) return response;
   if (response.status === 401 && path !== 'session') dispatchEvent(new Event('signedout'));
   const text = await response.text();
-  throw new ApiError(text.startsWith('{"') ? JSON.parse(text).error : text.slice(0, 400) || `HTTP ${response.status}`, response.status);
+  // The routes of SQL follow Hrana, whose errors have a message.
+  const { error, message } = text.startsWith('{"') ? JSON.parse(text) : { error: text.slice(0, 400), message: '' };
+  throw new ApiError(error || message || `HTTP ${response.status}`, response.status);
 }
 
 /** @template T @param {string} path @param {Query} [query] @param {Options} [options] @returns {Promise<T>} */

@@ -1,23 +1,8 @@
-/** @import { Sample } from './live.js' */
+/** @import { Point, Sample } from './live.js' */
 import { h, patch, svg } from './dom.js';
 import { age, moment } from './format.js';
-import { historyMillis, live } from './live.js';
 
 /** @typedef {(samples: Sample[]) => number | null} Measure Combines the nodes' samples of one moment. */
-/** @typedef {{ at: number, samples: Sample[] }} Point */
-
-const stepMillis = 2000;
-
-/** At least one minute, so that a young cluster fills its charts soon. @returns {Point[]} */
-export function chartPoints() {
-  const series = [...live.samples.values()];
-  const known = live.at - Math.min(...series.map(samples => samples[0]?.at ?? live.at));
-  const steps = Math.floor(Math.min(historyMillis, Math.max(60_000, known)) / stepMillis);
-  return Array.from({ length: steps + 1 }, (_, step) => {
-    const at = step === steps ? live.at : (Math.floor(live.at / stepMillis) - steps + step) * stepMillis;
-    return { at, samples: series.flatMap(samples => samples.findLast(one => one.at <= at && one.at > at - 2 * stepMillis) ?? []) };
-  });
-}
 
 /** The stretches without a gap, as paths in a square of 100. @param {(number | null)[]} values @param {number} top */
 function pathsOf(values, top) {
@@ -43,16 +28,17 @@ export function chart(title, measure, format, note) {
   const element = h('section', 'card chart');
   /** @type {Point[]} */
   let points = [];
+  let step = 0;
   /** @type {number | undefined} */
   let pointer;
 
-  function draw(next = points) {
-    points = next;
+  function draw(next = points, stepSeconds = step) {
+    [points, step] = [next, stepSeconds];
     const values = points.map(({ samples }) => samples.length > 0 ? measure(samples) : null);
     const peak = Math.max(0, ...values.map(value => value ?? 0));
     const index = Math.round((pointer ?? 1) * (points.length - 1));
     const [point, value] = [points[index], values[index]];
-    const span = age((points.length - 1) * stepMillis / 1000);
+    const span = age((points.length - 1) * step);
     patch(element,
       h('h2', '', title),
       h('p', 'figure', typeof value === 'number' ? format(value) : '–'),

@@ -7,6 +7,9 @@ export const number = value => whole.format(value);
 /** @param {number} value */
 export const rate = value => value > 0 && value < 10 ? value.toFixed(1) : number(value);
 
+/** @param {number} value */
+export const percent = value => `${rate(value)}\u00a0%`;
+
 /** @param {number} count @param {string} noun */
 export const counted = (count, noun) => `${number(count)} ${noun}${count === 1 ? '' : 's'}`;
 

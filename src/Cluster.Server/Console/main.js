@@ -1,6 +1,7 @@
 // The frame around the pages: sign-in, navigation and the age of the data.
 /** @import { Page } from './parts.js' */
 import { ApiError, forgetSession, may, request, session, signIn } from './api.js';
+import { bucketsPage } from './buckets.js';
 import { commandPage } from './command.js';
 import { fill, h, patch } from './dom.js';
 import { capital, moment } from './format.js';
@@ -8,19 +9,25 @@ import { journalsPage } from './journals.js';
 import { keysPage } from './keys.js';
 import { live, tones } from './live.js';
 import { loadPage } from './load.js';
+import { nodePage } from './node.js';
 import { overviewPage } from './overview.js';
 import { button, empty, field, form, heading, input, link, notice, problem, prose, waiting } from './parts.js';
-import { bucketsPage, slotsPage, sqlitePage } from './stores.js';
+import { shardsPage } from './shards.js';
+import { sqlPage } from './sql.js';
+import { slotsPage, sqlitePage } from './stores.js';
 import { timePage } from './time.js';
 
 /** @type {{ path: string, section: string, tab?: string, right?: string, page: Page }[]} */
 const routes = [
   { path: '', section: 'Overview', right: 'view', page: overviewPage },
+  { path: 'node', section: 'Overview', right: 'view', page: nodePage },
+  { path: 'shards', section: 'Shards', right: 'view', page: shardsPage },
   { path: 'load', section: 'Load', right: 'keys', page: loadPage },
   { path: 'keys', section: 'Data', tab: 'Keys', right: 'keys', page: keysPage },
   { path: 'command', section: 'Data', tab: 'Command', right: 'keys', page: commandPage },
   { path: 'buckets', section: 'Data', tab: 'Buckets', page: bucketsPage },
   { path: 'sqlite', section: 'Data', tab: 'SQLite', page: sqlitePage },
+  { path: 'sql', section: 'Data', tab: 'SQL', page: sqlPage },
   { path: 'journals', section: 'Data', tab: 'Journals', right: 'keys', page: journalsPage },
   { path: 'slots', section: 'Data', tab: 'Slots', right: 'view', page: slotsPage },
   { path: 'time', section: 'Time', right: 'view', page: timePage },

@@ -1,12 +1,13 @@
-/** @import { NodeRow, Overview, Sample, Shard } from './live.js' */
+/** @import { NodeRow, Overview, Shard } from './live.js' */
 /** @import { Page } from './parts.js' */
-import { drain, endDrain, transfer } from './actions.js';
+import { drain, endDrain } from './actions.js';
 import { may } from './api.js';
-import { chart, chartPoints } from './chart.js';
 import { h, patch, svg } from './dom.js';
-import { age, bytes, capital, counted, duration, moment, number, rate, sum } from './format.js';
+import { age, bytes, capital, counted, duration, number, percent, rate, sum } from './format.js';
+import { loadCharts } from './history.js';
 import { live, tones } from './live.js';
-import { badge, bar, button, card, empty, facts, prose, scroller, table, waiting } from './parts.js';
+import { badge, button, card, facts, link, table, waiting } from './parts.js';
+import { adviceList, alarmList, eventList, inService, isInService, moveProgress, nodeTone, transferButton } from './status.js';
 
 const [labelledShardsMax, listedShardsMax] = [6, 10];
 const symbols = { healthy: 'M7 12.5l3.5 3.5L17 9', degraded: 'M12 7v6m0 4v0', unavailable: 'M8 8l8 8m0-8l-8 8', starting: 'M12 7v5l3 3' };
@@ -14,7 +15,6 @@ const symbols = { healthy: 'M7 12.5l3.5 3.5L17 9', degraded: 'M12 7v6m0 4v0', un
 /** @type {Page} */
 export function overviewPage(_, signal) {
   const [top, bottom] = [h('div', 'stack live', waiting()), h('div', 'stack live')];
-  const charts = createCharts();
   let listsAll = false;
 
   /** @param {Overview} overview */
@@ -23,40 +23,15 @@ export function overviewPage(_, signal) {
       listsAll = !listsAll;
       show(overview);
     });
-    patch(top, verdict(overview), alarms(overview), move(overview), advice(overview));
+    patch(top, verdict(overview), alarmList(overview.alarms, overview.health), moveProgress(overview), adviceList(overview));
     patch(bottom, overview.shards.length > 0 && [nodes(overview), h('div', 'split lead-wide',
-      card('Shards', toggle && [!listsAll && 'weakest first', toggle], shards(overview, listsAll || !toggle)), events(overview))]);
-    const points = chartPoints();
-    for (const { draw } of charts) draw(points);
+      card('Shards', toggle && [!listsAll && 'weakest first', toggle], shards(overview, listsAll || !toggle)),
+      eventList(overview.events, overview.node))]);
   }
 
   live.watch(signal, show);
-  return [top, h('div', 'charts live', charts.map(({ element }) => element)), bottom];
+  return [top, loadCharts(signal), bottom];
 }
-
-function createCharts() {
-  /** @param {keyof Sample} name @returns {(samples: Sample[]) => number} */
-  const total = name => samples => sum(samples.map(sample => sample[name] ?? 0));
-  /** @param {keyof Sample} name @returns {(samples: Sample[]) => number | null} */
-  const worst = name => samples => Math.max(...samples.map(sample => sample[name] ?? 0)) || null;
-  const usages = () => live.overview?.nodes.flatMap(node => node.usage ?? []) ?? [];
-  return [
-    chart('Throughput', total('commandsPerSecond'), rate, () => 'commands a second'),
-    chart('Latency, p99', worst('p99Ms'), duration, samples => {
-      const median = worst('medianMs')(samples);
-      return median ? `slowest node · median\u00a0${duration(median)}` : 'no commands';
-    }),
-    chart('Memory', worst('memoryBytes'), bytes, () => `fullest node · limit\u00a0${least(usages().map(usage => usage.memoryLimitBytes))}`),
-    chart('Disk', worst('diskBytes'), bytes,
-      () => `fullest node · ${least(usages().flatMap(usage => usage.diskFreeBytes ?? []))}\u00a0free`),
-  ];
-}
-
-/** @param {{ state: string }} replica */
-const isInService = ({ state }) => state === 'leader' || state === 'follower';
-
-/** @param {number[]} sizes */
-const least = sizes => sizes.length > 0 ? bytes(Math.min(...sizes)) : '?';
 
 /** @param {Overview} overview */
 function verdict({ health, summary, nodes, shards, meta }) {
@@ -76,23 +51,6 @@ function verdict({ health, summary, nodes, shards, meta }) {
 }
 
 /** @param {Overview} overview */
-const alarms = ({ alarms, health }) => alarms.length > 0 && h('ul', { class: `alarms ${tones[health]}`, 'aria-label': 'Alarms' },
-  alarms.map(({ text, remedy }) => h('li', '', h('strong', '', prose(text)), h('p', '', prose(remedy)))));
-
-/** @param {Overview} overview */
-const move = ({ move }) => move && card('Resharding', badge(move.state, move.reason ? 'warn' : ''), facts([
-  ['Move', move.move],
-  ['From', counted(move.parents.length, 'shard')],
-  ['Into', counted(move.children.length, 'shard')],
-  ['Copied', [`${bytes(move.copiedBytes)} of ${bytes(move.totalBytes)}`, bar(move.copiedBytes / move.totalBytes)]],
-  ['Limit', move.bytesPerSecond ? `${bytes(move.bytesPerSecond)}/s` : 'none'],
-]), h('p', 'muted move', move.reason ? capital(move.reason) : prose('Until it is sealed, `cluster reshard --cancel` ends it.')));
-
-/** @param {Overview} overview */
-const advice = ({ advice }) => advice && h('ul', { class: 'alarms', 'aria-label': 'Advice' },
-  advice.map(text => h('li', '', h('strong', '', capital(text.split(': ')[0] ?? '')), h('p', '', prose(text.replace(/^.*?: /, ''))))));
-
-/** @param {Overview} overview */
 function nodes(overview) {
   const isDense = overview.shards.length > labelledShardsMax;
   const legend = ['leader', 'follower', 'behind', 'down'].map(state => h('span', 'legend', h('i', `replica ${state}`), capital(state)));
@@ -109,9 +67,9 @@ function nodes(overview) {
 
 /** @param {NodeRow} node */
 function nodeName({ name, status, duty, resp, usage, mayStop, neededBecause, role, lag }) {
-  const tone = status === 'up' ? 'good' : status === 'unreachable' ? 'bad' : 'warn';
-  return h('div', 'name', h('h3', `dot ${tone}`, name), status !== 'up' && badge(status, tone), duty !== 'serving' && badge(duty, 'warn'),
-    role && badge(role, ''),
+  const tone = nodeTone(status);
+  return h('div', 'name', h('h3', `dot ${tone}`, link('node', { name }, name)),
+    status !== 'up' && badge(status, tone), duty !== 'serving' && badge(duty, 'warn'), role && badge(role, ''),
     h('p', { class: 'muted', title: usage ? `Release ${usage.version}` : undefined }, resp, usage && ` · up ${age(usage.uptimeSeconds)}`),
     role && h('p', 'muted', !lag ? 'Lag unknown' : lag.records === 0 ? 'Up to date' : `${duration(lag.millis)} behind`),
     status !== 'unreachable' && h('p', { class: 'muted', title: neededBecause }, mayStop ? 'May stop' : 'Must keep running'));
@@ -121,8 +79,9 @@ function nodeName({ name, status, duty, resp, usage, mayStop, neededBecause, rol
 function nodeUsage({ usage }) {
   const now = usage?.samples.at(-1);
   return facts([
-    ['Commands/s', now ? rate(now.commandsPerSecond) : '–'], ['Memory', now ? bytes(now.memoryBytes) : '–'],
-    ['Disk', now ? bytes(now.diskBytes) : '–'],
+    ['Commands/s', now ? rate(now.commandsPerSecond) : '–'],
+    ['Processor', now?.processorPercent === undefined ? '–' : percent(now.processorPercent)],
+    ['Memory', now ? bytes(now.memoryBytes) : '–'], ['Disk', now ? bytes(now.diskBytes) : '–'],
   ]);
 }
 
@@ -137,27 +96,15 @@ function replica(node, shard, isDense) {
 
 /** @param {Overview} overview @param {boolean} listsAll */
 function shards(overview, listsAll) {
-  /** @param {Shard} shard */
-  const service = ({ replicas, leader }) => {
-    const serving = replicas.filter(isInService).length;
-    return badge(`${serving} of ${replicas.length}`, !leader ? 'bad' : serving < replicas.length ? 'warn' : '');
-  };
   const rows = listsAll ? overview.shards : overview.shards.toSorted((a, b) => a.spare - b.spare).slice(0, listedShardsMax);
   return table('Shards', rows, [
     ['Shard', shard => shard.shard],
     ['Leader', shard => shard.leader ?? badge('none', 'bad')],
-    ['In service', service],
+    ['In service', inService],
     ['Lag', shard => shard.leader ? number(Math.max(...shard.replicas.map(one => one.lagRecords ?? 0))) : '–', 'number wide'],
     ['Ops/s', shard => rate(shard.operationsPerSecond), 'number wide'],
     ['Keys', shard => shard.keys === null ? '–' : number(shard.keys), 'number wide'],
     ['Size', shard => shard.bytes === null ? '–' : bytes(shard.bytes), 'number wide'],
-    ['Actions', shard => may('admin') && shard.leader && shard.replicas.some(one => one.votes && one.state === 'follower')
-      && button('Transfer', () => transfer(shard), { 'aria-label': `Transfer shard ${shard.shard}` }), 'actions'],
+    ['Actions', transferButton, 'actions'],
   ]);
 }
-
-/** @param {Overview} overview */
-const events = ({ events, node }) => card('Failovers and moves', `as ${node} saw them`, events.length === 0
-  ? empty('All quiet', 'No leader or replica has changed since this node started.')
-  : scroller('Events', h('ol', 'events', events.map(({ time, kind, text }) => h('li', '',
-    h('time', `dot ${kind === 'lost' ? 'bad' : ''}`, moment(time)), h('span', '', text))))));

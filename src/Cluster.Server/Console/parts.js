@@ -55,6 +55,21 @@ export const select = (options, chosen) => h('select', '', options.map(option =>
 /** @param {URLSearchParams} parameters */
 export const databases = parameters => select([...Array(16).keys()].map(String), parameters.get('db'));
 
+/** @param {string} label @param {string[]} options @param {string} chosen @param {(option: string) => void} choose */
+export const switcher = (label, options, chosen, choose) => h('div', { class: 'switcher', role: 'group', 'aria-label': label },
+  options.map(option => button(option, () => choose(option), { 'aria-pressed': String(option === chosen) })));
+
+/**
+ * @template Cursor
+ * @param {Cursor[]} trail The cursors that led here.
+ * @param {Cursor | null} next
+ * @param {(trail: Cursor[]) => void} go
+ */
+export const pager = (trail, next, go) => (trail.length > 0 || next !== null) && h('footer', '',
+  h('span', 'muted', `Page ${trail.length + 1}`),
+  button('Previous', () => go(trail.slice(0, -1)), { disabled: trail.length === 0 }),
+  button('Next', () => next !== null && go([...trail, next]), { disabled: next === null }));
+
 /** @param {string} verb @param {() => unknown} submit @param {Content[]} fields */
 export function form(verb, submit, ...fields) {
   const element = h('form', '', ...fields, h('button', 'primary', verb));
@@ -114,17 +129,18 @@ export class Outlet {
 
 /**
  * Shows what an action will do, and runs it once it is confirmed. The dialog then shows the outcome.
- * @param {{ title: string, preview: Content, verb: string, isDangerous?: boolean, run: () => Promise<Content> }} action
+ * Without `run`, the preview says why the action is not possible.
+ * @param {{ title: string, preview: Content, verb?: string, isDangerous?: boolean, run?: () => Promise<Content> }} action
  */
 export function confirmAction({ title, preview, verb, isDangerous, run }) {
   const outcome = h('div');
-  const cancel = button('Cancel', () => dialog.close(), { autofocus: true });
+  const cancel = button(run ? 'Cancel' : 'Close', () => dialog.close(), { autofocus: true });
   const confirm = button(verb, async () => {
     [confirm.disabled, cancel.textContent] = [true, 'Close'];
     cancel.focus();
     fill(outcome, waiting('Working…'));
     try {
-      fill(outcome, notice('good', await run()));
+      fill(outcome, notice('good', await run?.()));
       confirm.remove();
     } catch (error) {
       fill(outcome, problem(error));
@@ -132,7 +148,7 @@ export function confirmAction({ title, preview, verb, isDangerous, run }) {
       if (!dialog.open) document.body.appendChild(dialog).showModal();
     }
   }, { class: isDangerous ? 'primary danger' : 'primary' });
-  const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), preview, outcome, h('footer', '', cancel, confirm));
+  const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), preview, outcome, h('footer', '', cancel, run && confirm));
   dialog.onclose = () => dialog.remove();
   document.body.appendChild(dialog).showModal();
 }

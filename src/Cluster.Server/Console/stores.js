@@ -1,37 +1,10 @@
-// Buckets, SQLite databases and replication slots, from the routes that programs use too.
+// The lists of SQLite databases and replication slots, from the routes that programs use too.
 /** @import { Content } from './dom.js' */
 /** @import { Page } from './parts.js' */
-import { ask, poll, request } from './api.js';
+import { ask, poll } from './api.js';
 import { h, patch } from './dom.js';
 import { bytes, counted, moment, number, sum } from './format.js';
-import { Outlet, badge, card, empty, field, form, input, notice, problem, scroller, select, table, waiting } from './parts.js';
-
-const [documentsMax, charactersMax] = [50, 200_000];
-
-/** Documents stay text, because parsing would round their 64-bit numbers. @param {Response} response */
-async function documentsOf(response) {
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let text = '';
-  for (let part; text.length <= charactersMax && (part = await reader?.read())?.value !== undefined;) text += part?.value;
-  await reader?.cancel();
-  const lines = text.slice(0, charactersMax).split('\n').filter(Boolean);
-  return card('Documents', lines.length === documentsMax ? `the first ${documentsMax}` : counted(lines.length, 'document'),
-    text.length > charactersMax && notice('warn', 'The result is too long, so only its start is shown.'),
-    lines.length === 0 ? empty('Nothing matches', 'An empty filter finds all documents.')
-      : scroller('Documents', lines.map(line => h('pre', '', line))));
-}
-
-/** @type {Page} */
-export const bucketsPage = (_, left) => new Outlet(left).load(async signal => {
-  /** @type {{ buckets: string[] }} */
-  const { buckets } = await ask('buckets', {}, { signal });
-  if (buckets.length === 0) return card('Buckets', '', empty('No buckets', 'A `POST` to `/api/buckets/NAME/documents` creates one.'));
-  const [bucket, result] = [select(buckets), new Outlet(left)];
-  const [filter, sort] = [input({ placeholder: '{"city": "London"}' }), input({ placeholder: '-age' })];
-  const find = bucket.onchange = () => result.load(async signal => documentsOf(await request(`buckets/${bucket.value}/find`,
-    { filter: filter.value.trim() || undefined, sort: sort.value.trim() || undefined, limit: documentsMax }, { signal })));
-  return h('div', 'stack', form('Query', find, field('Bucket', bucket), field('Filter', filter), field('Sort', sort)), find());
-});
+import { badge, card, empty, link, problem, table, waiting } from './parts.js';
 
 /** @param {string} title @param {(signal: AbortSignal) => Promise<Content>} produce @returns {Page} */
 const refreshed = (title, produce) => (_, signal) => {
@@ -48,7 +21,7 @@ export const sqlitePage = refreshed('SQLite databases', async signal => {
   const { databases } = await ask('sqlite', {}, { signal });
   if (databases.length === 0) return empty('No SQLite databases', 'Create one with `cluster sqlite create`.');
   return table('SQLite databases', databases, [
-    ['Name', row => row.name, 'mono'],
+    ['Name', row => link('sql', { database: row.name }, row.name), 'mono'],
     ['State', row => row.problem ?? badge('no problem', 'good'), 'wrap'],
     ['Writer', row => row.writerNode ?? badge('none', 'warn')],
     ['Shard', row => row.shard, 'number'],

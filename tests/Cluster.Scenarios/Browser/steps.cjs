@@ -4,6 +4,7 @@ const { once } = require('node:events');
 const { createServer } = require('node:http');
 const { createInterface } = require('node:readline');
 const { Redis } = require('ioredis');
+const { dataSteps } = require('./data-steps.cjs');
 const { Visitor } = require('./visitor.cjs');
 
 const [url = '', port] = process.argv.slice(2);
@@ -15,11 +16,33 @@ let earlierEvents = 0;
 
 /** @type {Record<string, (visitor: Visitor, argument: string) => Promise<void>>} */
 const steps = {
+  ...dataSteps(url, redis, markup),
+
   async overview(visitor, name) {
     await visitor.open('');
     await visitor.sees('can take the failure of one more node');
     await visitor.sees('commands a second');
     await visitor.audit(name);
+  },
+
+  async nodePage(visitor) {
+    await visitor.click('node-2');
+    await visitor.sees(/^of \d+ cores?$/);
+    await visitor.page.getByRole('row', { name: /^meta (leader|follower)/ }).waitFor();
+    const day = visitor.page.waitForResponse(/overview.*step=300/);
+    await visitor.click('1 day');
+    assert((await day).ok());
+    await visitor.page.getByRole('img', { name: 'Processor in the last 3 h' }).waitFor();
+    await visitor.click('5 minutes');
+    await visitor.audit('node');
+    for (const [action, obstacle] of [['Replace', 'To empty a running node, drain it.'], ['Forget', 'still has 4 replicas']]) {
+      await visitor.click(`${action}`);
+      await visitor.sees(`${obstacle}`);
+      assert.deepEqual(await visitor.page.getByRole('dialog').getByRole('button').allTextContents(), ['Close']);
+      await visitor.click('Close');
+    }
+    await visitor.open(`node?name=${markup}`);
+    await visitor.page.getByRole('heading', { name: markup }).waitFor();
   },
 
   async hostileText(visitor) {
@@ -149,6 +172,16 @@ const steps = {
     await visitor.enter('Password', 'sesame');
     await visitor.sees('open:1');
     assert.equal(await visitor.page.getByText(markup).count(), 0);
+    await visitor.click(/^open:1/);
+    await visitor.click('Edit');
+    await visitor.page.getByRole('textbox', { name: 'Value' }).fill('changed');
+    await visitor.click('Save');
+    await visitor.sees('NOPERM');
+    await visitor.click('Close');
+    assert.equal(await redis.get('open:1'), 'visible');
+    await visitor.click('Shards');
+    await visitor.sees('Meta shard');
+    assert.equal(await visitor.page.getByRole('main').getByRole('button').count(), 0);
     await visitor.click('Overview');
     await redis.acl('SETUSER', 'default', 'nopass');
   },
@@ -166,6 +199,33 @@ const steps = {
     await visitor.page.locator(`.events li:nth-last-child(n+${earlierEvents + 1})`).getByText(`took over from ${name}`).first().waitFor();
     await visitor.sees(`${name} is unreachable`);
     await visitor.audit('failover');
+  },
+
+  async replaceAndForget(visitor, name) {
+    const { page } = visitor;
+    await visitor.click('Sign out');
+    await page.getByLabel('Password').waitFor();
+    await page.reload();
+    for (const label of [name, 'Replace']) await visitor.click(label);
+    await visitor.sees('No other node can take its replicas.');
+    await visitor.audit('replace');
+    await visitor.click('Replace');
+    await visitor.sees(`${name} is now given-up`);
+    for (const label of ['Close', 'Drain', 'Drain']) await visitor.click(label);
+    while (!/ replicas=0 /.test(String(await redis.call('CLUSTER', 'PLACEMENT', name)))) await page.waitForResponse(/overview/);
+    for (const label of ['Close', 'Forget']) await visitor.click(label);
+    await page.getByLabel('Type its name').fill(name);
+
+    // The meta leader refuses until every shard's leader has reported to it.
+    for (;;) {
+      const [answer] = await Promise.all([page.waitForResponse(/api\/forget/), visitor.click('Forget')]);
+      if (answer.ok()) break;
+      await visitor.sees('TRYAGAIN');
+      await page.waitForResponse(/overview/);
+      visitor.expectComplaints(/503/);
+    }
+    await visitor.sees('The cluster has no node with this name.');
+    for (const label of ['Close', 'Overview']) await visitor.click(label);
   },
 
   async noQuorum(visitor) {
@@ -188,6 +248,25 @@ const steps = {
     await visitor.sees('node-3 is now serving');
   },
 
+  /** The limit keeps the move under way until it is cancelled. */
+  async reshard(visitor) {
+    const { page } = visitor;
+    await visitor.click('Shards');
+    await page.getByRole('group', { name: 'Replicas of the meta shard' }).getByText('leader').waitFor();
+    await visitor.audit('shards');
+    await page.getByLabel('Goal').selectOption('split');
+    await page.getByRole('spinbutton', { name: 'Shard' }).fill(await shardOf('large'));
+    await visitor.enter('Copy per second', '1KiB');
+    await visitor.sees('It fits.');
+    await visitor.audit('reshard');
+    assert.match(String(await redis.call('CLUSTER', 'RESHARD', 'STATUS')), /^move=0 /);
+    await visitor.click('Reshard');
+    await visitor.sees('Move 1 has begun.');
+    for (const name of ['Close', 'Cancel move', 'Cancel move']) await visitor.click(name);
+    await visitor.sees('an operator cancelled it');
+    await visitor.click('Close');
+  },
+
   /** Adds 100,000 keys. */
   async fill(_, first) {
     await redis.select(0);
@@ -202,6 +281,13 @@ const steps = {
     await visitor.click('Next');
     await visitor.sees('Page 2');
     assert(await visitor.page.locator('*').count() < 3000);
+    await visitor.click('Tree');
+    await visitor.sees(/Incomplete: these are the first [5-7],\d{3} keys. The database has [\d,]+001\./);
+    await visitor.click(/^user:/);
+    await visitor.click('Scan more');
+    await visitor.sees(/Incomplete: these are the first 1\d,\d{3} keys/);
+    assert(await visitor.page.locator('*').count() < 3000);
+    await visitor.click('List');
     await visitor.enter('Pattern', 'larg*');
     await visitor.click(/^large/);
     await visitor.sees('64 MiB');
@@ -213,6 +299,13 @@ const steps = {
     assert(Math.max(...sizes) < 256 << 10);
   },
 };
+
+/** @param {string} name A key of database 0. */
+async function shardOf(name) {
+  const slot = await redis.cluster('KEYSLOT', name);
+  const ranges = String(await redis.call('CLUSTER', 'RESHARD', 'STATUS')).matchAll(/shard=(\d+) .*slots (\d+)-(\d+)/g);
+  return [...ranges].find(([, , first, last]) => Number(first) <= slot && slot <= Number(last))?.[1] ?? assert.fail('no shard has it');
+}
 
 async function main() {
   const visitor = await Visitor.start(url);

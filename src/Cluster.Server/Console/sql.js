@@ -1,0 +1,132 @@
+// Runs one SQL statement on a SQLite database, through the route that libSQL's clients use.
+/** @import { Content } from './dom.js' */
+/** @import { Page } from './parts.js' */
+import { ask } from './api.js';
+import { hex } from './bytes.js';
+import { h } from './dom.js';
+import { counted, number } from './format.js';
+import {
+  Outlet, badge, button, card, confirmAction, empty, field, form, notice, pager, remember, scroller, select, table,
+} from './parts.js';
+
+/** @typedef {{ type: string, value?: string | number, base64?: string }} Cell An integer's value is text, so it keeps all digits. */
+/** @typedef {{ cols: { name: string }[], rows: Cell[][], affected_row_count: number, is_readonly: boolean }} Result */
+
+const [rowsMax, charactersMax] = [100, 1000];
+const quotedOrComment = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*]|--.*|\/\*[^]*?(?:\*\/|$)/g;
+const tables = "SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY 1 LIMIT 1000";
+
+/**
+ * Each request has a connection of its own.
+ * @param {string} database
+ * @param {'describe' | 'execute'} type
+ * @param {string} sql
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Result>}
+ */
+async function send(database, type, sql, signal) {
+  const requests = [type === 'describe' ? { type, sql } : { type, stmt: { sql } }, { type: 'get_autocommit' }, { type: 'close' }];
+  const { results: [first, state] } = await ask(`sqlite/${database}/v3/pipeline`, {}, { method: 'POST', body: { requests }, signal });
+  if (first.error) throw new Error(first.error.message);
+  if (state.response?.is_autocommit === false)
+    throw new Error('No transaction is open: the console commits each statement by itself. Use a client for a transaction.');
+  return first.response.result;
+}
+
+/** @param {Cell | undefined} cell @returns {Content} */
+function cellOf(cell) {
+  if (!cell || cell.type === 'null') return h('span', 'muted', 'NULL');
+  // Text that is not UTF-8 has its bytes too. The slice is a little more than what is shown.
+  const start = cell.base64 === undefined ? undefined : atob(cell.base64.slice(0, charactersMax));
+  const text = start !== undefined ? `x'${Array.from(start, byte => hex(byte.charCodeAt(0))).join('')}'`
+    : cell.type === 'float' && /^-?\d+$/.test(String(cell.value)) ? `${cell.value}.0` : String(cell.value);
+  return [text.slice(0, charactersMax), text.length > charactersMax && badge('cut')];
+}
+
+/** @param {Result['cols']} cols @param {Cell[][]} rows */
+const rowsOf = (cols, rows) => rows.length === 0 ? empty('No rows', 'The statement has run.')
+  : table('Rows', rows.slice(0, rowsMax), cols.map(/** @returns {[string, (row: Cell[]) => Content, string]} */ ({ name }, index) =>
+    [name, row => cellOf(row[index]), 'mono cell']));
+
+/** @param {Result} result */
+const wholeResult = ({ cols, rows, affected_row_count: changed, is_readonly: onlyReads }) =>
+  card('Result', onlyReads ? counted(rows.length, 'row') : `${counted(changed, 'row')} changed`,
+    rows.length > rowsMax && notice('warn', `Only the first ${rowsMax} of ${number(rows.length)} rows are shown.`), rowsOf(cols, rows));
+
+/** @param {string[]} names @param {URLSearchParams} parameters @param {AbortSignal} left */
+function workbench(names, parameters, left) {
+  const database = select(names, parameters.get('database'));
+  const editor = h('textarea', { class: 'mono', rows: 1, placeholder: 'SELECT * FROM notes', autocapitalize: 'off', spellcheck: 'false' });
+  const hint = () => card('Result', '', empty('Run a statement', 'Ctrl+Enter runs it. You confirm a statement that writes.'));
+  const [schema, result] = [new Outlet(left), new Outlet(left, hint())];
+
+  function listTables() {
+    schema.load(async signal => {
+      const { rows } = await send(database.value, 'execute', tables, signal);
+      if (rows.length === 0) return empty('No tables', '`CREATE TABLE` adds one.');
+      return scroller('Tables', h('ul', 'choices', rows.map(([name, type]) =>
+        h('li', '', button([h('span', 'mono', name?.value), type?.value === 'view' && badge('view')], () => {
+          editor.value = `SELECT * FROM "${String(name?.value).replaceAll('"', '""')}"`;
+          run();
+        })))));
+    });
+  }
+
+  /** @param {string} name @param {string} query @param {Result['cols']} cols @param {number[]} trail @param {AbortSignal} signal */
+  async function page(name, query, cols, trail, signal) {
+    const offset = trail.at(-1) ?? 0;
+    const { rows } = await send(name, 'execute', `SELECT * FROM (${query}\n) LIMIT ${rowsMax + 1} OFFSET ${offset}`, signal);
+    const end = offset + Math.min(rowsMax, rows.length);
+    const pages = pager(trail, rows.length > rowsMax ? end : null, next => result.load(signal => page(name, query, cols, next, signal)));
+    return card('Result', pages ? `rows ${number(offset + 1)} to ${number(end)}` : counted(end, 'row'), rowsOf(cols, rows), pages);
+  }
+
+  /** @param {string} name @param {string} sql */
+  const write = (name, sql) => confirmAction({
+    title: `Change ${name}?`,
+    preview: [h('p', '', 'This statement writes. It is committed at once.'), scroller('Statement', h('pre', '', sql))],
+    verb: 'Run',
+    isDangerous: true,
+    async run() {
+      result.show(wholeResult(await send(name, 'execute', sql)));
+      listTables();
+      return 'It is committed.';
+    },
+  });
+
+  function run() {
+    const [name, sql] = [database.value, editor.value];
+    if (!sql.trim()) return;
+    result.load(async signal => {
+      const { cols, is_readonly: onlyReads } = await send(name, 'describe', sql, signal);
+      if (!onlyReads) {
+        write(name, sql);
+        return hint();
+      }
+      const bare = sql.replace(quotedOrComment, found => ' '.repeat(found.length));
+      return /^\s*(select|with|values)\b/i.test(bare) && !/;\s*[^\s;]/.test(bare)
+        ? page(name, sql.slice(0, `${bare};`.indexOf(';')), cols, [], signal)
+        : wholeResult(await send(name, 'execute', sql, signal));
+    }, 'Running…');
+  }
+
+  editor.onkeydown = event => {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) run();
+  };
+  database.onchange = () => {
+    remember('sql', { database: database.value });
+    result.show(hint());
+    listTables();
+  };
+  listTables();
+  return h('div', 'stack', form('Run', run, field('Database', database), field('Statement', editor)),
+    h('div', 'split lead-list', card('Tables', '', schema.element), result.element));
+}
+
+/** @type {Page} */
+export const sqlPage = (parameters, left) => new Outlet(left).load(async signal => {
+  /** @type {{ databases: { name: string }[] }} */
+  const { databases } = await ask('sqlite', {}, { signal });
+  return databases.length > 0 ? workbench(databases.map(({ name }) => name), parameters, left)
+    : card('SQL', '', empty('No SQLite databases', 'Create one with `cluster sqlite create`.'));
+});

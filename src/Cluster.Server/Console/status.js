@@ -47,6 +47,6 @@ export const moveProgress = ({ move }) => move && card('Resharding',
 
 /** @param {Overview['events']} events @param {string} witness The node that has recorded them. */
 export const eventList = (events, witness) => card('Failovers and moves', `as ${witness} saw them`, events.length === 0
-  ? empty('All quiet', `Nothing has changed here since ${witness} started.`)
+  ? empty('All quiet', `${witness} remembers no change of a leader or replica here.`)
   : scroller('Events', h('ol', 'events', events.map(({ time, kind, text }) => h('li', '',
     h('time', `dot ${kind === 'lost' ? 'bad' : ''}`, moment(time)), h('span', '', text))))));

@@ -123,7 +123,9 @@ export class KeyTree {
       h('span', 'mono', name), h('span', '', number(keys.length)),
       h('span', '', keys.some(row => row.bytes === undefined) ? '–' : bytes(sizeOf(keys))), h('span', '', expiryOf(keys)),
     ];
-    return h('ul', 'tree', branches.slice(0, branchesMax).map(({ start, keys }) => {
+    const narrow = prefix && this.#cursor !== null && h('li', '',
+      button('Scan only this prefix', () => this.on.narrow(`${prefix.replace(/[*?[\]]/g, '\\$&')}*`), { class: 'narrow' }));
+    return h('ul', 'tree', narrow, branches.slice(0, branchesMax).map(({ start, keys }) => {
       const [key, isOpen] = [keys[0]?.key ?? '', start !== undefined && this.#open.has(start)];
       if (start === undefined) {
         return h('li', '', button(cells(key.slice(prefix.length) || keyName(key), keys), () => this.#choose(key),
@@ -132,9 +134,7 @@ export class KeyTree {
       return h('li', '',
         button(cells(start.slice(prefix.length), keys), () => this.#toggle(start), { class: 'branch', 'aria-expanded': String(isOpen) }),
         isOpen && this.#level(keys, start));
-    }), rest.length > 0 && h('li', 'branch muted', cells(`${number(branches.length - branchesMax)} smaller`, rest)),
-    prefix && this.#cursor !== null && h('li', '',
-      button('Scan only this prefix', () => this.on.narrow(`${prefix.replace(/[*?[\]]/g, '\\$&')}*`), { class: 'narrow' })));
+    }), rest.length > 0 && h('li', 'branch muted', cells(`${number(branches.length - branchesMax)} smaller`, rest)));
   }
 
   /** @param {string} prefix */

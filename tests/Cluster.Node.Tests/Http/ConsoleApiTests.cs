@@ -176,9 +176,14 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
         foreach (string wrong in mistakes)
             Assert.Equal(HttpStatusCode.BadRequest, (await node.Admin.PostAsync($"reshard?{wrong}", null)).StatusCode);
 
-        foreach (string order in new[] { "replace?node=node-1", "forget?node=node-1", "reshard?goal=count&subject=2&move=1" })
-            Assert.Equal(HttpStatusCode.Forbidden, (await node.App.PostAsync(order, null)).StatusCode);
-        Assert.Equal(HttpStatusCode.Forbidden, (await node.App.DeleteAsync("reshard?move=1")).StatusCode);
+        using var withoutCommands = await SignInAsync("http:admin -cluster");
+        foreach (var user in new[] { node.App, withoutCommands })
+        {
+            foreach (string order in new[] { "replace?node=node-1", "forget?node=node-1", "reshard?goal=count&subject=2&move=1" })
+                Assert.Equal(HttpStatusCode.Forbidden, (await user.PostAsync(order, null)).StatusCode);
+            Assert.Equal(HttpStatusCode.Forbidden, (await user.DeleteAsync("reshard?move=1")).StatusCode);
+        }
+
         Assert.StartsWith("move=0 ", (await RunAsync(node.Admin, 0, "CLUSTER RESHARD STATUS"))[0].Text);
     }
 

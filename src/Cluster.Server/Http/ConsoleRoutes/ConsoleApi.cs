@@ -54,15 +54,25 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
             new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
             new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
-            new(Post, "/api/replace", Order(request => ["REPLACE", request.Text("node")]), Right.Admin),
-            new(Post, "/api/forget", Order(request => ["FORGET", request.Text("node")]), Right.Admin),
+            new(Post, "/api/replace", Permitted(request => ["REPLACE", request.Text("node")]), Right.Admin),
+            new(Post, "/api/forget", Permitted(request => ["FORGET", request.Text("node")]), Right.Admin),
             new(Get, ReshardEndpoint.Path, Replying(new ReshardEndpoint(resp, commands).PreviewAsync), Right.Admin),
-            new(Post, ReshardEndpoint.Path, Order(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
-            new(Delete, ReshardEndpoint.Path, Order(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
+            new(Post, ReshardEndpoint.Path, Permitted(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
+            new(Delete, ReshardEndpoint.Path, Permitted(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
         ];
 
         RequestDelegate Order(Func<ConsoleRequest, string[]> words) =>
             Replying(request => commands.AdministerAsync(request, ["CLUSTER", .. words(request)]));
+
+        // Operators have given http:admin to users who may not run these commands, and an upgrade must not add to their rights.
+        RequestDelegate Permitted(Func<ConsoleRequest, string[]> words) => Order(request =>
+        {
+            string[] order = words(request);
+            return request.Caller.IsAnonymous || request.Caller.MayRun(0, ConsoleRequest.Words(["CLUSTER", .. order]))
+                ? order
+                : throw new RequestRefusedException(
+                    StatusCodes.Status403Forbidden, $"this needs the ACL rule +cluster|{order[0].ToLowerInvariant()} besides http:admin");
+        });
     }
 
     /// <summary>It asks nodes and not shards, so it needs no quorum.</summary>

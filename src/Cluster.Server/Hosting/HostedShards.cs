@@ -90,6 +90,9 @@ internal sealed class HostedShards : NodeShards
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
 
+    /// <inheritdoc cref="ShardServices.ReportedEpoch"/>
+    public Func<Guid, long, long?> ReportedEpoch { get; init; } = static (_, _) => 0;
+
     public ThreadPlan Threads { get; }
 
     public override ShardDirectory Directory { get; }
@@ -113,6 +116,7 @@ internal sealed class HostedShards : NodeShards
             Settings = _shardSettings,
             Peers = peers,
             HasSuccessor = HasSuccessor,
+            ReportedEpoch = ReportedEpoch,
             Parking = (peers as NodePeers)?.Parking,
             Router = Router,
             Directory = Directory,

@@ -358,6 +358,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
             RequiredLevel = () => (_node!.Topology?.Content ?? topology).RequiredLevel,
             HasSuccessor = () => !_stopping,
+            ReportedEpoch = _node!.Members.EpochOf,
         };
         shards.Adopt(topology.Map);
         _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;

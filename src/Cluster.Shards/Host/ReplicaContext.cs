@@ -49,5 +49,8 @@ internal sealed class ReplicaContext(
     /// <summary>The timestamp for the next record.</summary>
     public long Stamp() => store.Stamp(services.Hybrid);
 
+    /// <inheritdoc cref="ShardServices.ReportedEpoch"/>
+    public long? ReportedEpoch(Guid node, long since) => services.ReportedEpoch(node, since);
+
     public void Send(Guid to, IShardMessage message) => services.Peers.Send(to, shard, message);
 }

@@ -8,6 +8,9 @@ namespace Cluster.Shards.Host;
 /// <summary>The nodes that should have a replica, the preferred leader first, and the region of each node of the cluster.</summary>
 internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDictionary<Guid, int> Regions)
 {
+    /// <summary>Of the topology that it is taken from.</summary>
+    public long Epoch { get; init; }
+
     /// <inheritdoc cref="TopologySnapshot.Penalties"/>
     public IReadOnlyDictionary<Guid, int> Penalties { get; init; } = LeaderPenalties.None;
 
@@ -34,6 +37,7 @@ internal sealed record ShardPlacement(ImmutableArray<Guid> Nodes, IReadOnlyDicti
         var nodes = topology.Content.PlacementOf(shard);
         return new ShardPlacement(nodes, topology.Regions)
         {
+            Epoch = topology.Epoch,
             Readers = topology.Content.ReadersOf(shard),
             IsRetired = topology.Content.Map.Is(shard, ShardLife.Retired),
             Penalties = topology.Penalties,

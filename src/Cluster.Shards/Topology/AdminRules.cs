@@ -96,9 +96,10 @@ internal static class AdminRules
             foreach (int shard in content.RunningShards)
             {
                 if (members.Settled.Contains(content, shard)) continue;
-                if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)) continue;
-                return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)}. "
-                    + "Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);
+                if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)
+                    && members.IsKnownIn(shard, content.Epoch)) continue;
+                return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)} "
+                    + "and a majority of its voters. Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);
             }
 
             return ("", content.WithoutNode(node.Id));

@@ -65,6 +65,27 @@ public sealed class InterruptedDrainTests
         Assert.Null(Forget(members, Ids).Changed);
     }
 
+    /// <summary>Two voters with the old topology could elect one of them, and confirm its placement.</summary>
+    [Fact]
+    public void Forget_waits_until_a_majority_of_each_shard_has_the_topology_without_the_node()
+    {
+        BeginDrain(replicas: 3);
+        long old = _content.Epoch;
+        while (Step())
+        {
+        }
+
+        var (leader, others) = (Ids[0], (Guid[])[Ids[1], Ids[3]]);
+        foreach (int shard in _shards.Keys)
+            _shards[shard] = new Configuration(Lsn.None, [.. others.Prepend(leader).Select(id => new Member(id, 1))], []);
+        var members = Report(ReportsOf(others, old), [leader], _content.Epoch);
+        members.Settled.Review(_content);
+        Assert.StartsWith(AdminRules.Unconfirmed, Forget(members, Ids).Error, StringComparison.Ordinal);
+
+        Report(members, others[..1], _content.Epoch).Settled.Review(_content);
+        Assert.NotNull(Forget(members, heard: []).Changed);
+    }
+
     /// <summary>That leader is heard for the first steps of the drain, and the reports of later steps are lost.</summary>
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
     public void The_last_report_of_a_lost_leader_never_shows_a_node_as_empty_that_a_shard_has(int replicas)

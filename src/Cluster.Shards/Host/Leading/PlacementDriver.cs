@@ -28,6 +28,7 @@ internal sealed class PlacementDriver(
     private readonly ReplicaCore _core = context.Core;
     private readonly Leadership _leadership = context.Leadership;
     private ImmutableArray<Guid> _nodes = [], _readers = [];
+    private long _epoch;
     private long _preferredChangedAt = long.MinValue;
     private long? _leavingSince;
     private long _restsUntil = long.MinValue / 2, _restMicros;
@@ -43,13 +44,17 @@ internal sealed class PlacementDriver(
 
     private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
 
+    /// <summary>M17: an older placement may have a node that has been drained and forgotten since.</summary>
+    private bool MayAdd => !_isStoredAlone && _core.Configuration.Majority <= _core.Configuration.Voters.Count(voter =>
+        voter.Node == context.Self || context.ReportedEpoch(voter.Node, _leadership.Since) <= _epoch);
+
     public void Changed(ShardPlacement placement, long now)
     {
         Guid[] leaving = [.. placement.Marks.Where(static mark => mark.Presence == NodePresence.Leaving).Select(static mark => mark.Node)];
         if (!ReferenceEquals(transfer.Penalties, placement.Penalties) || !leaving.SequenceEqual(transfer.Leaving))
             (transfer.Penalties, transfer.Leaving, DueAt, _restsUntil) = (placement.Penalties, leaving, now, long.MinValue / 2);
         if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
-        (_isStoredAlone, _isRetired) = (placement.IsStoredAlone, placement.IsRetired);
+        (_epoch, _isStoredAlone, _isRetired) = (placement.Epoch, placement.IsStoredAlone, placement.IsRetired);
         if (!_readers.AsSpan().SequenceEqual(placement.Readers.AsSpan())) (_readers, DueAt) = (placement.Readers, now);
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
@@ -118,11 +123,11 @@ internal sealed class PlacementDriver(
         switch (step.Kind)
         {
             case PlacementStepKind.Add:
-                if (!_isStoredAlone && _core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
+                if (MayAdd && _core.AddReplica(step.Node, vote: true, now) == MembershipVerdict.Started)
                     context.Logger.Info("adding a replica on {Node} to follow the placement", step.Node);
                 break;
             case PlacementStepKind.MakeReader:
-                if (!_isStoredAlone && _core.MakeReader(step.Node, now) == MembershipVerdict.Started)
+                if (MayAdd && _core.MakeReader(step.Node, now) == MembershipVerdict.Started)
                     context.Logger.Info("{Node} follows as a reader", step.Node);
                 break;
             case PlacementStepKind.Remove:

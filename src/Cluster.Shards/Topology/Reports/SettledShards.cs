@@ -6,7 +6,7 @@ namespace Cluster.Shards.Topology.Reports;
 
 /// <summary>
 /// The shards that have no member outside their placement. Only a leader can confirm that, but its word outlasts it: later leaders add
-/// only nodes of the placement. So it holds until a node leaves the placement, which an epoch that was not seen here may have done.
+/// only nodes of the placement (M17). So it holds until a node leaves the placement, which an epoch that was not seen here may have done.
 /// Nodes pass it on for leaderless shards, so a restart loses it only if all nodes are down. The topology actor writes, any thread reads.
 /// </summary>
 internal sealed class SettledShards(ShardMembersMap members)
@@ -27,6 +27,7 @@ internal sealed class SettledShards(ShardMembersMap members)
             var (known, placement) = (members[shard], content.HoldersOf(shard));
             bool isSettled = known.Leader is { } leader && members.IsCurrent(leader, _epoch)
                 ? IsWithin(known.Voters, placement) && IsWithin(known.Learners, placement)
+                    && (members.IsKnownIn(shard, _epoch) || Contains(content, shard))
                 : Contains(content, shard);
             if (isSettled) _placements[shard] = placement;
             else _placements.TryRemove(shard, out _);

@@ -57,10 +57,18 @@ public sealed class ShardMembersMap
     /// <summary>The last report of another node, however old. Any thread.</summary>
     internal NodeReport? LastReportOf(Guid node) => _arrivals.GetValueOrDefault(node).Report;
 
+    /// <summary>The epoch of another node's last report, if that came since then. Any thread.</summary>
+    internal long? EpochOf(Guid node, long since) =>
+        _arrivals.TryGetValue(node, out var arrival) && arrival.At >= since ? arrival.Report.Epoch : null;
+
     internal long VersionOf(Guid node) => _nodes.GetValueOrDefault(node).Version;
 
     /// <summary>The node has that topology or a newer one, and none of its reports is missing here.</summary>
     internal bool IsCurrent(Guid node, long epoch) => _nodes.TryGetValue(node, out var heard) && !heard.Missed && heard.Epoch >= epoch;
+
+    /// <summary>M17: a majority of its voters has that topology or a newer one, so no leader adds a replica by an older one.</summary>
+    internal bool IsKnownIn(int shard, long epoch) =>
+        this[shard].Voters is var voters && 2 * voters.Count(voter => _nodes.GetValueOrDefault(voter).Epoch >= epoch) > voters.Length;
 
     /// <summary>Null if the node has never reported.</summary>
     internal NodeLevels? LevelsOf(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.Levels : null;

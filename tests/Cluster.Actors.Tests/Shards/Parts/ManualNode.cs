@@ -52,12 +52,16 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
             Hybrid = skewMax is { } skew ? new HybridClock(_time, skew) : new HybridClock(_time),
             Time = _time,
             NextSeed = static () => 1,
+            ReportedEpoch = (node, since) => Reports is null ? 0 : Reports.EpochOf(node, since),
         };
     }
 
     public LocalShard Local { get; }
 
     public ShardServices Services { get; }
+
+    /// <summary>Null: the other nodes always confirm this node's topology.</summary>
+    public Actors.Topology.ShardMembersMap? Reports { get; set; }
 
     public ShardCell Cell => Services.Directory[0];
 

@@ -37,6 +37,23 @@ public sealed class PlacementDriverTests : PartTestKit
         Assert.False(Core.Configuration.IsVoter(Third));
     }
 
+    /// <summary>In epoch 6 the fourth node was drained. A node that this leader has not heard in its term may know that.</summary>
+    [Theory]
+    [InlineData(5, true, true)]
+    [InlineData(6, true, false)]
+    [InlineData(5, false, false)]
+    public void A_leader_adds_a_replica_only_if_a_majority_has_reported_no_newer_epoch_in_its_term(long epoch, bool isInTerm, bool adds)
+    {
+        var (drained, content) = (Guid.NewGuid(), TopologyContent.Initial(Guid.NewGuid(), 1, 1, [ControlSamples.Node]));
+        Node.Reports = new ShardMembersMap();
+        Parts.Placement.Changed(new ShardPlacement([Self, Second, drained], new Dictionary<Guid, int>()) { Epoch = 5 }, Now);
+        Node.Reports.Admit(new NodeReport(Second, 1, epoch, After: 0, Version: 1, []), content, isInTerm ? Now : Now - 1);
+
+        for (int step = 0; step < 5; step++) Step();
+
+        Assert.Equal(adds, Core.Configuration.TryFind(drained, out _));
+    }
+
     [Theory]
     [InlineData(ShardState.Replicating, true)]
     [InlineData(ShardState.Stopping, false)]

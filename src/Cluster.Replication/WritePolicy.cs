@@ -21,9 +21,6 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
     /// <summary>The reply waits for the commit of the write's record. That commit also confirms what the command read (R7).</summary>
     public bool WaitsForCommit => Kind is CommitPolicy.Quorum or CommitPolicy.All or CommitPolicy.Regions or CommitPolicy.Default;
 
-    /// <summary>A quorum in place of a policy that never asks for more. From ack-n 2 on, a quorum may be too few (G12).</summary>
-    internal WritePolicy OrQuorum => this == Local || this == AckN(1) ? Quorum : this;
-
     /// <summary>Whether a batch may carry this policy.</summary>
     public bool IsValid => Kind switch
     {
@@ -33,6 +30,10 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 
     /// <summary>Replaces the default policy with the configured one.</summary>
     public WritePolicy Or(WritePolicy configured) => Kind == CommitPolicy.Default ? configured : this;
+
+    /// <summary>A quorum in place of a policy that asks for fewer copies. No failover loses a write under the result (G14).</summary>
+    internal WritePolicy OrQuorum(int voters) =>
+        this == Local || (Kind == CommitPolicy.AckN && Count < Math.Max(2, voters / 2)) ? Quorum : this;
 
     /// <summary>`local`, `quorum`, `all`, `ack-n N` or `regions N`, as <see cref="ToString"/> writes them.</summary>
     public static bool TryParse(string text, out WritePolicy policy)

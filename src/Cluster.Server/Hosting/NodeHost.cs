@@ -361,6 +361,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             ReportedEpoch = _node!.Members.EpochOf,
         };
         shards.Adopt(topology.Map);
+        shards.Router.VotersOf = shard => (_node.Topology?.Content ?? topology).Placements is var all && shard < all.Length
+            ? all[shard].Length
+            : 0;
         _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;

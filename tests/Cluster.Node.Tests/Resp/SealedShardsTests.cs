@@ -79,8 +79,10 @@ public sealed class SealedShardsTests : IAsyncLifetime
     }
 
     [Theory, InlineData("local", "quorum"), InlineData("ack-n 1", "quorum"), InlineData("ack-n 2", "ack-n 2"), InlineData("all", "all")]
-    public async Task A_rerouted_write_waits_for_a_quorum_unless_its_policy_may_ask_for_more(string policy, string rerouted)
+    [InlineData("ack-n 2", "ack-n 2", 5), InlineData("ack-n 2", "quorum", 7), InlineData("ack-n 3", "ack-n 3", 7)]
+    public async Task A_rerouted_write_waits_for_a_quorum_unless_its_policy_may_ask_for_more(string policy, string rerouted, int voters = 3)
     {
+        _shards.Router.VotersOf = shard => shard == 2 ? voters : 3;
         Assert.Equal("+OK", await _client.CallAsync(["CLUSTER", "POLICY", .. policy.Split(' ')]));
         await MeetSealAsync("SET a 1\r\n", 1);
         Assert.Equal("+OK", await _client.ReplyAsync());

@@ -40,7 +40,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
         bool mayEcho = topology.Level >= FeatureLevels.ClusterState && router.Services.Identity == Identity.Cluster;
         command.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
-        var change = new FunctionChange(shards, session.Policy.OrQuorum, topology);
+        var change = new FunctionChange(shards, session.Policy.OrQuorum(shards.VotersOf(router.Map.First)), topology);
         router.Round.EndWithReplyOf(() => change.RunAsync(command));
     }
 

@@ -202,20 +202,20 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         return true;
     }
 
-    /// <summary>The connection does not know the term of this write, so WAIT could not tell if a failover had lost it.</summary>
     private CommandBatch NewBatch()
     {
         var part = CommandBatch.Rent();
         (part.ReadOnly, part.NoTouch, part.MaxStalenessMicros) = (batch.ReadOnly, batch.NoTouch, batch.MaxStalenessMicros);
         part.Client = batch.Client;
-        (part.Session, part.Policy) = (batch.Session, batch.Policy.OrQuorum);
+        part.Session = batch.Session;
         return part;
     }
 
+    /// <summary>The connection does not know the term of this write, so WAIT could not tell if a failover had lost it.</summary>
     private Task SendAsync(int shard, CommandBatch part)
     {
         var done = new Completion();
-        part.Owner = done;
+        (part.Owner, part.Policy) = (done, batch.Policy.OrQuorum(router.VotersOf(shard)));
         if (!router.QueueOf(shard).Submit(part)) part.Reject(ShardQueue.FullError);
         return done.Task;
     }

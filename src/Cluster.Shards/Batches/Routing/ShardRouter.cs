@@ -32,6 +32,9 @@ public sealed class ShardRouter
     /// <summary>Gets the exception that has ended a rerouting, on any thread.</summary>
     internal Action<Exception>? Faulted { get; set; }
 
+    /// <summary>How many voters the topology wants for a shard, or 0. Thread-safe.</summary>
+    internal Func<int, int> VotersOf { get; set; } = static _ => 0;
+
     /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _queues.Length;
 

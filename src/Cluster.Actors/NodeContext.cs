@@ -158,8 +158,8 @@ public abstract class NodeShards : IDisposable
 
     public abstract void Dispose();
 
-    /// <summary>Closes and deletes this node's replica of a shard that is gone, if it has one. Its actor has ended.</summary>
-    internal virtual Task DeleteAsync(int shard) => Task.CompletedTask;
+    /// <summary>Closes this node's replica of a shard that is gone, if it has one. Its actor has ended. One caller at a time.</summary>
+    internal virtual Task DropAsync(int shard, bool keepsFolder) => Task.CompletedTask;
 
     internal void Adopt(ShardMap map)
     {

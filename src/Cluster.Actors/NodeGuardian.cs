@@ -9,6 +9,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Resharding.Planning;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Actors;
@@ -42,8 +43,12 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     private IActorRef _contact = ActorRefs.Nobody;
     private IActorRef? _topology;
     private readonly Dictionary<int, IActorRef> _shards = [];
-    private readonly HashSet<int> _gone = [];
+
+    /// <summary>Shards that are gone, but whose folders this node still needs (M36).</summary>
+    private readonly HashSet<int> _kept = [];
+
     private ShardMap? _followed;
+    private TopologyContent _content = null!;
     private readonly List<IActorRef> _leaveAskers = [];
     private LeadershipTransferQueue? _transfers;
     private bool _opening;
@@ -69,6 +74,9 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
             case ShardsOpened opened: OnShardsOpened(opened); break;
             case TopologySnapshot snapshot: OnTopology(snapshot); break;
             case ShardEnded ended: Delete(ended.Shard); break;
+            case KeptDue:
+                foreach (int shard in _kept.Where(shard => !IsLastCopy(shard)).ToArray()) Delete(shard);
+                break;
             case NotDeleted failed:
                 _log.Error(failed.Cause, "shard {Shard} is gone, but its folder could not be deleted", failed.Shard);
                 break;
@@ -165,9 +173,10 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     private List<int> FollowMap(TopologyContent content)
     {
         List<int> started = [];
+        _content = content;
         for (int shard = 0; content.Map != _followed && shard < content.ShardCount; shard++)
         {
-            if (_gone.Contains(shard) || (content.Map.Runs(shard) && _shards.ContainsKey(shard))) continue;
+            if (_followed?.Is(shard, ShardLife.Gone) == true || (content.Map.Runs(shard) && _shards.ContainsKey(shard))) continue;
             if (content.Map.Runs(shard))
             {
                 StartShard(shard, content, _node.Shards!);
@@ -175,7 +184,6 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
                 continue;
             }
 
-            _gone.Add(shard);
             _peers.Unregister(shard);
             _node.ShardEnded(shard);
             if (_shards.Remove(shard, out var actor)) Context.Stop(Context.WatchWith(actor, new ShardEnded(shard)));
@@ -186,13 +194,21 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         return started;
     }
 
+    /// <summary>On a disk without room, the old copy would keep the new one from arriving.</summary>
+    private bool IsLastCopy(int gone) =>
+        _node.SpareDiskBytes() > 0 && RetiredShards.IsLastCopy(_content, _node.Contact.Self.Id, gone, _node.Shards!.Directory);
+
     private void Delete(int shard)
     {
-        var self = Self;
+        var (self, keepsFolder) = (Self, IsLastCopy(shard));
+        if (keepsFolder) _kept.Add(shard);
+        else _kept.Remove(shard);
+        if (_kept.Count == 0) Timers.Cancel("kept");
+        else if (!Timers.IsTimerActive("kept")) Timers.StartPeriodicTimer("kept", new KeptDue(), TimeSpan.FromSeconds(1));
         BlockedClients.PassOn(_node.Shards!.Router, shard);
-        _node.Shards.Router.Shrink(shard);
-        _node.Shards.Directory[shard].Shrink();
-        _node.Shards.DeleteAsync(shard).ContinueWith(
+        _node.Shards.Router.Forget(shard);
+        _node.Shards.Directory.Forget(shard);
+        _node.Shards.DropAsync(shard, keepsFolder).ContinueWith(
             failed => self.Tell(new NotDeleted(shard, failed.Exception!.GetBaseException())), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
     }
@@ -258,6 +274,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
     }
 
     private sealed record ShardEnded(int Shard);
+
+    private sealed record KeptDue;
 
     private sealed record NotDeleted(int Shard, Exception Cause);
 

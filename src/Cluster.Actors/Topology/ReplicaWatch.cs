@@ -46,6 +46,8 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
         Span<char> letters = stackalloc char[shards.Directory.Shards + 1];
         lock (_progress)
         {
+            foreach (int shard in _progress.Keys)
+                if (!shards.Directory[shard].HasLocalReplica) _progress.Remove(shard);
             for (int i = 0; i < letters.Length; i++) letters[i] = (char)Judge(shards, shards.Directory[i - 1], now);
             return _last = letters.SequenceEqual(_last) ? _last : letters.ToString();
         }
@@ -53,8 +55,8 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
 
     private ReplicaCondition Judge(NodeShards shards, ShardCell cell, long now)
     {
-        bool lags = Lags(cell, now);
         if (!cell.HasLocalReplica) return ReplicaCondition.Absent;
+        bool lags = Lags(cell, now);
         if (cell.State == ShardState.Fenced || cell.IsDiverged) return ReplicaCondition.Fenced;
         if (!cell.IsRunning) return ReplicaCondition.Opening;
         if (IsStopping) return ReplicaCondition.Stopping;

@@ -92,7 +92,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         _reportedAt = long.MinValue / 2;
         bool isRaised = content.Level > _content.Level;
         _content = content;
-        _node.Members.SetCount(content.ShardCount);
+        _node.Members.Follow(content.Map);
         _node.Members.Settled.Review(content);
         _node.ShowClocks(content);
         _contact.Tell(new TopologyChanged(content));

@@ -37,12 +37,14 @@ internal sealed class HostedShards : NodeShards
     private readonly BlockingWorkers _workers;
     private readonly NodeTransfers _transfers;
     private readonly ConcurrentDictionary<int, LocalShard> _local = [];
-    private readonly ConcurrentDictionary<int, Task> _deletions = [];
 
     /// <summary>
     /// Shards whose replica was removed from this node. Their incarnation is negative, so the missing folder is not data loss.
     /// </summary>
     private readonly HashSet<int> _vacated;
+
+    /// <summary>Each begins after the one before it.</summary>
+    private volatile Task _lastDrop = Task.CompletedTask;
 
     public HostedShards(
         NodeStorage storage, ClusterSettings settings, ClusterLineage lineage, int shards, NodeClocks clocks, TimeProvider time)
@@ -143,8 +145,8 @@ internal sealed class HostedShards : NodeShards
     {
         Archive?.FinishAsync().GetAwaiter().GetResult();
         Task.WaitAll([.. _local.Values.Select(shard => shard.CloseAsync())]);
-        // Their failures are logged.
-        Task.WhenAll(_deletions.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        // Failures are logged by those who asked.
+        _lastDrop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         Archive?.DisposeAsync().AsTask().GetAwaiter().GetResult();
         _ticker.Dispose();
         _workers.Dispose();
@@ -152,13 +154,15 @@ internal sealed class HostedShards : NodeShards
     }
 
     /// <summary>The state says first that the replica has left, so that a missing folder is never taken for a loss.</summary>
-    internal override Task DeleteAsync(int shard)
+    internal override Task DropAsync(int shard, bool keepsFolder)
     {
-        var (state, environment) = (_storage.State, _storage.Environment);
+        var (state, environment, earlier) = (_storage.State, _storage.Environment, _lastDrop);
         _local.TryRemove(shard, out var local);
-        return _deletions[shard] = _deletions.GetValueOrDefault(shard) ?? Task.Run(async () =>
+        return _lastDrop = Task.Run(async () =>
         {
+            await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (local is not null) await local.CloseAsync().ConfigureAwait(false);
+            if (keepsFolder) return;
             if (state.Find(shard) is { Incarnation: > 0 } replica)
             {
                 var saved = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,8 +12,12 @@ internal sealed class ChildCopies(ShardRouter router) : IBatchOwner
     private readonly ConcurrentDictionary<int, bool> _isDurable = [];
 
     /// <summary>Call it until it is true. A child that is gone has passed this test for its own children.</summary>
-    public bool AreDurable(int parent) => router.Map.ChildrenOf(parent).Where(router.Map.Runs).Select(Ask).ToList() is var answers
-        && !answers.Contains(false);
+    public bool AreDurable(int parent)
+    {
+        var map = router.Map;
+        foreach (int gone in _isDurable.Keys.Where(child => !map.Runs(child))) _isDurable.TryRemove(gone, out _);
+        return !map.ChildrenOf(parent).Where(map.Runs).Select(Ask).ToList().Contains(false);
+    }
 
     public void Completed(CommandBatch batch)
     {

@@ -57,7 +57,8 @@ public ref struct WireReader(ReadOnlyMemory<byte> source)
 
     public ImmutableArray<Guid> Guids()
     {
-        var values = ImmutableArray.CreateBuilder<Guid>(Count(16));
+        if (Count(16) is not (> 0 and var count)) return [];
+        var values = ImmutableArray.CreateBuilder<Guid>(count);
         for (int i = values.Capacity; i > 0; i--) values.Add(Guid());
         return values.MoveToImmutable();
     }

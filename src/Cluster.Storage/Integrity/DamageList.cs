@@ -28,10 +28,7 @@ internal sealed class DamageList(Action? changed = null)
     internal DamagedRange? LossAt(Lsn record) =>
         Ranges.FirstOrDefault(range => range.EndsLog && range.Extent.First <= record && record < range.Rest.First);
 
-    /// <summary>For a replica that is deleted. The result keeps neither its files nor its listener alive.</summary>
-    internal DamageList OnlyCount() => new() { _found = Found };
-
-    internal void CountFound() => Interlocked.Increment(ref _found);
+    internal void CountFound(long count = 1) => Interlocked.Add(ref _found, count);
 
     internal void Add(DamagedRange range)
     {

@@ -76,6 +76,23 @@ public sealed class MoveRecoveryTests
         HeldShard Held(int shard, MovePhase phase) => new(shard, 1, 5, 5, 1, true, voters) { Phase = phase };
     }
 
+    /// <summary>Shard 3 has joined shards 1 and 2 again, and only it runs.</summary>
+    [Theory, InlineData(0, false, true), InlineData(1, false, false), InlineData(1, true, false)]
+    public void A_shard_is_filled_where_the_shards_before_it_are_also_if_they_are_gone(int held, bool isPartial, bool isWhole)
+    {
+        var phase = isPartial ? Filling : held == 0 ? None : Open;
+        var (voters, map) = (First.Placements[0], Split.Finished.Without(0).WithMoveTo([KeyRange.All]).Finished.Without(1).Without(2));
+        var topology = First with { Layout = new ShardLayout(map), Placements = [[], [], [], voters] };
+        SurvivorReport[] reports = [new(voters[0], topology, [Held(3, Filling)]), new(voters[1], topology, [Held(held, phase)])];
+
+        var plan = RecoveryPlan.Make(reports, [.. First.Nodes.Skip(2).Select(node => node.Name)]);
+
+        Assert.Equal(voters[isPartial ? 0 : 1], Assert.Single(plan.Content.Placements.SelectMany(nodes => nodes)));
+        Assert.StartsWith(isWhole ? "is filled" : "LOST", MoveRecovery.TextOf(plan.Content, plan.Shards[^1]), StringComparison.Ordinal);
+
+        HeldShard Held(int shard, MovePhase last) => new(shard, 1, 5, 5, 1, true, voters) { Phase = last };
+    }
+
     /// <summary>No survivor has the meta shard.</summary>
     private static RecoveryPlan Plan(ShardMap map, int survivors, params MovePhase[] phases)
     {

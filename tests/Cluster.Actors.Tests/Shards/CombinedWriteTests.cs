@@ -132,7 +132,7 @@ public sealed class CombinedWriteTests : ShardTestKit
         GC.Collect();
         Assert.True(spare.IsAlive);
 
-        router.Shrink(0);
+        router.Forget(0);
 
         GC.Collect();
         Assert.False(spare.IsAlive);

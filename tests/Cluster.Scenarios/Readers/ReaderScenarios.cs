@@ -152,6 +152,50 @@ public sealed class ReaderScenarios
         await voter.IsHealthyAsync();
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task A_reader_that_has_missed_moves_keeps_the_old_shards_until_it_has_the_new_ones_and_a_recovery_uses_them()
+    {
+        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.keep-retired-shards=0");
+        using Member early = cluster.Reader("reader-1"), late = cluster.Reader("reader-2");
+        var voter = cluster.All[0];
+        await cluster.StartAsync();
+        await Task.WhenAll(early.StartAsync(), late.StartAsync());
+        await voter.SendAsync("HSET", "paged", "field", new string('v', 100_000));
+        string bookmark = await WriteAsync(voter, "before");
+        foreach (var reader in (Member[])[early, late])
+        {
+            await reader.ProbeAsync("replicated");
+            await Poll.UntilAsync("it has the bookmark", () => MissesAsync(reader, bookmark));
+            await reader.StopAsync();
+        }
+
+        await Moves.RunAsync(cluster, "2");
+        await Moves.RunAsync(cluster, "3");
+        await HasOnlyNewShardsAsync(voter);
+        await early.StartAsync();
+        await HasOnlyNewShardsAsync(early);
+        await AssertLocalAsync(early, "before");
+        await early.StopAsync();
+        await Task.WhenAll(cluster.All.Select(node => node.KillAsync()));
+
+        // As if it had learned the topology just before the voters were lost.
+        File.Copy(Path.Combine(early.Folder, "bootstrap.state"), Path.Combine(late.Folder, "bootstrap.state"), overwrite: true);
+        await late.StartAsync();
+        await ShowsAsync(late, "^move=2 state=finished", "CLUSTER", "RESHARD", "STATUS");
+        await late.StopAsync();
+        string plan = await late.RunAsync("unsafe-recover --data DIR --give-up node-1,node-2,node-3,reader-1 --accept-loss");
+        Assert.Equal(3, Regex.Count(plan, "is filled again"));
+        await late.StartAsync();
+        await late.ProbeAsync("serving");
+        await AssertLocalAsync(late, "before");
+        Assert.Equal("100000", await late.SendAsync("HSTRLEN", "paged", "field"));
+        await HasOnlyNewShardsAsync(late);
+
+        static Task HasOnlyNewShardsAsync(Member node) => Poll.UntilAsync($"{node.Name} has only the new shards", () =>
+            Directory.GetDirectories(node.Folder, "shard-0*").Select(Path.GetFileName).Order()
+                .SequenceEqual(["shard-0003", "shard-0004", "shard-0005"]));
+    }
+
     /// <summary>Sets all keys, and returns a bookmark after them.</summary>
     private static async Task<string> WriteAsync(Member node, string value, string policy = "quorum")
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Membership.Recovery;
+using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Topology.UnsafeRecovery;
@@ -22,6 +23,7 @@ namespace Cluster.Node.Verbs.Offline;
 /// 3c. Append and sync a configuration with this replica as the only member. The next run leaves it as it is.
 /// 3d. Append the mark that ends its part in a move, if it needs one (<see cref="MoveRecovery"/>). The next run finds it.
 ///     A child with a partial copy is filled from its parents first. Without the mark, the next run fills it again.
+///     A parent that is gone takes these steps too if it is missing or partial, and this node has keys from before it (M36).
 /// 3e. Clear the in-doubt mark, if any. The shard is done.
 /// 4. Commit the outcome as the topology. The node is in the next recovery generation, and a rerun reports that.
 /// So the node never runs with only some shards recovered, or under the old generation once any shard is.
@@ -84,6 +86,9 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     private void Finish(NodeStateFile node, BootstrapState state, TopologyContent before, TopologyContent content)
     {
         long now = (environment.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
+        HashSet<int> withKeys = [];
+        for (int shard = 0; shard < content.ShardCount; shard++)
+            if (environment.Files.FolderExists(FolderOf(shard)) || content.Map.ParentsOf(shard).Any(withKeys.Contains)) withKeys.Add(shard);
         foreach (int shard in content.RunningShards)
         {
             if (content.PlacementOf(shard) is not [var only]) continue;
@@ -97,7 +102,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             using var replica = Open(shard) ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment);
 
             // This node may not have heard of the move that added the shard.
-            replica.BecomeSoleVoter((shard < before.ShardCount ? before : content).BirthOf(shard), now, content, Open);
+            replica.BecomeSoleVoter((shard < before.ShardCount ? before : content).BirthOf(shard), now, content, OpenParent);
             environment.CrashPoints.Reached("recovery.shard");
         }
 
@@ -106,6 +111,15 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
             + "Nodes that were given up are rejected if they return. To reuse one, move its data folder away and start it as a new node");
 
         OfflineReplica? Open(int shard) => OfflineReplica.Open(node, shard, FolderOf(shard), environment);
+
+        // A node that has missed several moves repeats each of them.
+        OfflineReplica? OpenParent(int shard)
+        {
+            if (content.Map.Runs(shard) || !content.Map.ParentsOf(shard).Any(withKeys.Contains)) return Open(shard);
+            using (var gone = Open(shard) ?? OfflineReplica.Begin(node, shard, FolderOf(shard), environment))
+                if (gone.IsPartial(content)) gone.BecomeSoleVoter([], now, content, OpenParent);
+            return Open(shard);
+        }
 
         bool IsPartial(int shard)
         {
@@ -134,7 +148,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
     private SurvivorReport Examine(NodeStateFile node, TopologyContent topology, CancellationToken cancellation)
     {
         var held = ImmutableArray.CreateBuilder<HeldShard>();
-        foreach (int shard in topology.RunningShards)
+        for (int shard = ShardId.Meta; shard < topology.ShardCount; shard++)
         {
             cancellation.ThrowIfCancellationRequested();
             using var replica = OfflineReplica.Open(node, shard, FolderOf(shard), environment);

@@ -109,7 +109,7 @@ internal static class NodeMetrics
 
     private static void Damage(MetricWriter to, ShardDirectory directory)
     {
-        var lists = Enumerable.Range(0, directory.Shards).Append(ShardId.Meta).Select(shard => directory[shard].Damage).ToList();
+        var lists = directory.Counted.Append(directory[ShardId.Meta]).Select(cell => cell.Damage).ToList();
         to.Gauge("cluster_storage_damaged_ranges", "Damaged ranges of files that are not repaired yet.")
             .Sample(lists.Sum(list => list.Ranges.Count));
         to.Counter("cluster_storage_damage_found_total", "Damaged ranges and small files that were found, repaired or not.")

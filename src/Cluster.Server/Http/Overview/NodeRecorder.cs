@@ -89,6 +89,7 @@ internal sealed class NodeRecorder
     private UsageReading Read(double seconds)
     {
         long disk = 0;
+        foreach (int gone in _operations.Keys.Except(Cells().Select(cell => cell.Shard)).ToList()) _operations.Remove(gone);
         foreach (var cell in Cells())
         {
             long total = cell.Counters.Reads + cell.Counters.Writes;

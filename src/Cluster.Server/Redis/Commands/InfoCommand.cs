@@ -54,9 +54,8 @@ internal static class InfoCommand
         int parked = 0, replicas = 0, behind = 0, stale = 0, copying = 0, slowed = 0;
         long committed = 0, partial = 0, full = 0, copyIn = 0, copyOut = 0;
         long elections = 0, changes = 0, transfers = 0, errors = 0, divergences = 0, lagRecords = 0, lagMicros = 0, waiting = 0;
-        for (int shard = 0; shard < backend.Directory.Shards; shard++)
+        foreach (var cell in backend.Directory.Counted)
         {
-            var cell = backend.Directory[shard];
             var counters = cell.Counters;
             if (cell.Parked) parked++;
             committed += cell.CommitLsn;

@@ -29,8 +29,7 @@ internal static class RoleReplies
     public static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
         var view = router.Services.Topology.Current;
-        long offset = 0;
-        for (int shard = 0; shard < router.Backend?.Directory.Shards; shard++) offset += router.Backend.Directory[shard].CommitLsn;
+        long offset = router.Services.Data.Sum(static cell => cell.CommitLsn);
         if (OwnReader(router.Services) is { } own)
         {
             var (host, port) = PrimaryOf(view);

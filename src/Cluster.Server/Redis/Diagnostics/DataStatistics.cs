@@ -22,8 +22,7 @@ internal sealed class DataStatistics(RespServices services)
 
     public long PeakBytes => Math.Max(_peakBytes, LiveBytes);
 
-    public long Sum(Func<ShardCell, long> of) =>
-        services.Backend?.Directory is { } cells ? Enumerable.Range(0, cells.Shards).Sum(shard => of(cells[shard])) : 0;
+    public long Sum(Func<ShardCell, long> of) => services.Backend?.Directory.Counted.Sum(of) ?? 0;
 
     /// <summary>Call it at least once a second, on one thread at a time.</summary>
     public void Tick()

@@ -152,16 +152,6 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
     }
 
-    internal void Shrink()
-    {
-        lock (_gate)
-        {
-            _batches.TrimExcess();
-            _interrupted.TrimExcess();
-            _inherited.TrimExcess();
-        }
-    }
-
     internal void RefuseIfAbandoned()
     {
         while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.RejectAsStopped();

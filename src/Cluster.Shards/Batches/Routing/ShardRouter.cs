@@ -13,7 +13,7 @@ public sealed class ShardRouter
     private readonly ShardQueue _administration;
     private readonly ShardSettings _settings;
     private readonly TimeProvider _time;
-    private volatile ShardQueue[] _queues = [];
+    private volatile ShardQueue?[] _queues = [];
     private volatile ShardMap _map = null!;
 
     public ShardRouter(int shards, ShardSettings settings, TimeProvider time)
@@ -52,7 +52,7 @@ public sealed class ShardRouter
     internal SharedCode Code { get; }
 
     /// <summary><see cref="ShardId.Meta"/>: administrative commands, which the node's topology actor takes.</summary>
-    public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _administration : _queues[shard];
+    public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _administration : _queues[shard] ?? NewQueue(shard);
 
     /// <summary>Takes that map, unless the present one is of a later stage.</summary>
     internal void Adopt(ShardMap map)
@@ -84,11 +84,11 @@ public sealed class ShardRouter
         return true;
     }
 
-    /// <summary>Gives up the memory that was kept for the commands of a shard that is gone.</summary>
-    internal void Shrink(int shard)
+    /// <summary>Gives up the queue of a shard that is gone. A late command gets a new one, which no actor serves either.</summary>
+    internal void Forget(int shard)
     {
         Combiners.Forget(shard);
-        _queues[shard].Shrink();
+        lock (_gate) _queues[shard] = null;
     }
 
     private ShardQueue NewQueue(int shard) => new(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time) { Router = this };

@@ -55,16 +55,6 @@ internal sealed class HotKeys(TimeProvider time, Random random)
         }
     }
 
-    /// <summary>Gives up its memory, because the shard is gone.</summary>
-    public void Clear()
-    {
-        lock (_lock)
-        {
-            _slots.Clear();
-            _slots.TrimExcess();
-        }
-    }
-
     /// <summary>Returns how many accesses to skip.</summary>
     private int Sample(int database, ReadOnlySpan<byte> name)
     {

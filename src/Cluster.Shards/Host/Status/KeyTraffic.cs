@@ -22,6 +22,13 @@ internal sealed class KeyTraffic
 
     public void Count(long hits, long misses) => (_hits, _misses) = (_hits + hits, _misses + misses);
 
+    public void Add(KeyTraffic other)
+    {
+        Count(other.Hits, other.Misses);
+        (Expired, ExpiredFields) = (Expired + other.Expired, ExpiredFields + other.ExpiredFields);
+        (Evicted, Swept) = (Evicted + other.Evicted, Swept + other.Swept);
+    }
+
     /// <summary>Any thread.</summary>
     public void CountDirect(int hits, int misses)
     {

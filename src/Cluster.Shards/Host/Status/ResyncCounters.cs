@@ -48,6 +48,10 @@ public sealed class ResyncCounters
     /// <summary>The allowed write rate in bytes of log per second; infinite if writes are not throttled.</summary>
     public double WritersLimit => Volatile.Read(ref _writersLimit);
 
+    /// <summary>Only those that are shown as totals of the node.</summary>
+    internal void Add(ResyncCounters other) => (_partial, _full, _received, _sent) =
+        (_partial + other.Partial, _full + other.Full, _received + other.BytesReceived, _sent + other.BytesSent);
+
     internal void CaughtUpFromLog() => Volatile.Write(ref _partial, _partial + 1);
 
     internal void Installed(long full) => Volatile.Write(ref _full, full);

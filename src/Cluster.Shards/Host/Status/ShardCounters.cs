@@ -63,6 +63,14 @@ public sealed class ShardCounters
         Volatile.Write(ref _reads, _reads + end - from - writes);
     }
 
+    /// <summary>Only those that are shown as totals of the node.</summary>
+    internal void Add(ShardCounters other)
+    {
+        (_elections, _leaderChanges) = (_elections + other.Elections, _leaderChanges + other.LeaderChanges);
+        _transfers += other.Transfers;
+        (_applyErrors, _divergences) = (_applyErrors + other.ApplyErrors, _divergences + other.Divergences);
+    }
+
     /// <summary>Any thread. Returns the new total.</summary>
     internal long CountDirect(int reads) => Interlocked.Add(ref _directReads, reads);
 

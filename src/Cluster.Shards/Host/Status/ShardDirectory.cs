@@ -113,6 +113,11 @@ public sealed class ShardCell(int shard)
     /// <summary>Of a child that this node leads: its last archived record, once the archive's map has the child.</summary>
     internal Storage.Lsn ArchivedCopy { get; set; }
 
+    /// <summary>Of a child: an LSN at which the local replica had the whole copy of its parents. Otherwise 0.</summary>
+    internal long FilledAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    internal bool HasWholeCopy => FilledAt > 0 && DurableLsn >= FilledAt;
+
     /// <summary>Of the local replica's files.</summary>
     internal DamageList Damage { get; set; } = new();
 
@@ -214,19 +219,29 @@ public sealed class ShardCell(int shard)
 
     internal void SetReplicas(ReplicaStatus[] replicas) => _replicas = replicas;
 
-    /// <summary>The shard is gone. Its cell lasts as long as the process, and keeps only what counts towards the node's totals.</summary>
-    internal void Shrink()
+    /// <summary>Adds what counts towards the node's totals.</summary>
+    internal ShardCell Plus(ShardCell other)
     {
-        (_replicas, _report, _slots, _storage, _resync) = ([], ShardReport.None, SlotReport.None, null, null);
-        Damage = Damage.OnlyCount();
-        Traffic.Hot.Clear();
+        CommitLsn += other.CommitLsn;
+        Counters.Add(other.Counters);
+        Resyncs.Add(other.Resyncs);
+        Traffic.Add(other.Traffic);
+        Damage.CountFound(other.Damage.Found);
+        return this;
     }
 }
 
 /// <summary>All shards as this node sees them: for routing hints, topology and metrics.</summary>
 public sealed class ShardDirectory
 {
-    private volatile ShardCell[] _cells = [];
+    private readonly Lock _gate = new();
+
+    /// <summary>The totals of the forgotten shards, the meta shard, and the data shards. Replaced, never changed.</summary>
+    private volatile ShardCell[] _cells = [new(ShardId.Meta)];
+
+    /// <summary>Stands for all forgotten shards. It has the number of the first.</summary>
+    private ShardCell? _blank;
+
     private volatile ShardMap _map = null!;
 
     public ShardDirectory(int shards)
@@ -249,18 +264,37 @@ public sealed class ShardDirectory
     /// <inheritdoc cref="ShardMap.Running"/>
     internal IEnumerable<ShardCell> Running => _map.Running.Select(shard => this[shard]);
 
+    /// <summary>For sums over the data shards since the node started, which never fall. One cell has those of all that are gone.</summary>
+    internal IEnumerable<ShardCell> Counted => _cells.Where((cell, at) => at != ShardId.Meta + 2 && cell != _blank);
+
     public LongScripts Scripts { get; } = new();
 
     internal ShardShares Shares { get; }
 
-    public ShardCell this[int shard] => _cells[shard + 1];
+    public ShardCell this[int shard] => _cells[shard + 2];
 
     /// <summary>One caller at a time, and before <see cref="ShardRouter.Adopt"/>.</summary>
     internal void Adopt(ShardMap map)
     {
-        var added = Enumerable.Range(_cells.Length, map.Shards.Length + 1 - _cells.Length).Select(static at => new ShardCell(at - 1));
-        _cells = [.. _cells, .. added];
+        lock (_gate)
+        {
+            var added = Enumerable.Range(_cells.Length, map.Shards.Length + 2 - _cells.Length).Select(static at => new ShardCell(at - 2));
+            _cells = [.. _cells, .. added];
+        }
+
         _map = map;
+    }
+
+    /// <summary>Gives up the cell of a shard that is gone. Its actor has ended.</summary>
+    internal void Forget(int shard)
+    {
+        lock (_gate)
+        {
+            if (this[shard] == (_blank ??= new ShardCell(shard))) return;
+            ShardCell[] cells = [.. _cells];
+            (cells[0], cells[shard + 2]) = (new ShardCell(ShardId.Meta).Plus(cells[0]).Plus(this[shard]), _blank);
+            _cells = cells;
+        }
     }
 
     internal void NoteLeadership() => LeadershipBegan?.Invoke();

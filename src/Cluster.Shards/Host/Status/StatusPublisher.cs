@@ -82,5 +82,8 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
         (_cell.Keys, _cell.ExpiringKeys) = (keys, expiring);
         _cell.LocalSize = ShardSize.Of(_store, directory.Shares.Limit.IsSet ? _store.Meter.Measure().Kept : _store.Meter.Committed);
         _cell.Markers = _store.MarkerCount;
+        if (_cell.FilledAt == 0 && context.IsChild
+            && MoveMark.PhaseOf(_store.FindCommitted(_store.HashOf(MoveMark.Key))) is not (MovePhase.None or MovePhase.Filling))
+            _cell.FilledAt = _cell.CommitLsn;
     }
 }

@@ -1,3 +1,4 @@
+using Cluster.Actors.Topology;
 using Cluster.Shards.Topology;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
@@ -18,11 +19,18 @@ internal sealed class RetiredShards(TimeSpan keep)
         layout is not null && layout.Map.Is(shard, ShardLife.Retired)
         && time - layout.EndedAt >= (keep + TimeSpan.FromMinutes(1)).TotalMicroseconds;
 
+    /// <summary>M36: no move waits for a reader, so a shard that is gone may be its only copy of some keys.</summary>
+    public static bool IsLastCopy(TopologyContent content, Guid self, int gone, ShardDirectory directory) =>
+        content.Map is var map && map[gone].LeftIn > map[gone].BornIn && map.Serving.Any(shard =>
+            content.ReadersOf(shard).Contains(self) && map[shard].Keys.Overlaps(map[gone].Keys) && !directory[shard].HasWholeCopy);
+
     /// <param name="now">Monotonic µs.</param>
     /// <param name="time">Cluster time, µs.</param>
     public List<int> Unneeded(ShardLayout layout, ShardDirectory directory, long now, long time)
     {
         List<int> unneeded = [];
+        foreach (int shard in _seenSince.Keys)
+            if (!layout.Map.Runs(shard)) _seenSince.Remove(shard);
         foreach (int shard in layout.Map.Running)
         {
             if (!layout.Map.Is(shard, ShardLife.Retired)) continue;

@@ -21,6 +21,7 @@ internal sealed class SettledShards(ShardMembersMap members)
     public void Review(TopologyContent content)
     {
         if (content.Epoch > _epoch + 1) _placements.Clear();
+        if (content.Epoch != _epoch) Forget(content.Map);
         _epoch = content.Epoch;
         foreach (int shard in content.RunningShards)
         {
@@ -43,6 +44,11 @@ internal sealed class SettledShards(ShardMembersMap members)
     {
         if (report.Settled is not { } shards || report.Epoch != content.Epoch) return;
         foreach (int shard in content.RunningShards.Intersect(shards)) _placements[shard] = content.HoldersOf(shard);
+    }
+
+    private void Forget(ShardMap map)
+    {
+        foreach (int gone in _placements.Keys.Where(shard => map.Is(shard, ShardLife.Gone))) _placements.TryRemove(gone, out _);
     }
 
     private static bool IsWithin(ImmutableArray<Guid> nodes, ImmutableArray<Guid> placement)

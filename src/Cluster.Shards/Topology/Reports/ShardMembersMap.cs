@@ -42,6 +42,14 @@ public sealed class ShardMembersMap
             _shards = [.. _shards, .. Enumerable.Repeat(ShardMembers.Unknown, dataShards + 1 - _shards.Length)];
     }
 
+    /// <summary>Makes room for the shards of that map, and forgets the members of those that are gone.</summary>
+    internal void Follow(ShardMap map)
+    {
+        SetCount(map.Shards.Length);
+        for (int shard = 0; shard < map.Shards.Length; shard++)
+            if (!map.Runs(shard)) Volatile.Write(ref _shards[shard + 1], ShardMembers.Unknown);
+    }
+
     /// <summary>Monotonic µs; null: never.</summary>
     internal long? HeardAt(Guid node) => _nodes.TryGetValue(node, out var heard) ? heard.At : null;
 

@@ -79,7 +79,7 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     internal bool IsPartial(TopologyContent content) => MoveRecovery.IsEmptied(content, _shard, StoredMark.Of(_store).Phase);
 
     /// <param name="content">The outcome of the recovery, with which the replica's part in a move must agree.</param>
-    /// <param name="open">Opens this node's replica of a parent. That must have had its own step.</param>
+    /// <param name="open">Opens this node's replica of a parent. That must have had its own step, unless it is gone.</param>
     internal void BecomeSoleVoter(IReadOnlyList<Guid> firstVoters, long now, TopologyContent? content, Func<int, OfflineReplica?> open)
     {
         var newest = Newest(firstVoters);
@@ -115,9 +115,10 @@ public sealed class OfflineReplica : ILogListener, IDisposable
     private ReplicaState State =>
         _node.Find(_shard) is { } saved ? new ReplicaState(saved.Term, saved.VotedFor, saved.Incarnation) : default;
 
+    /// <param name="firstVoters">The topology has none for a shard that is gone.</param>
     private Configuration Newest(IReadOnlyList<Guid> firstVoters) => _store.LastConfiguration is { } record
         ? ConfigurationCodec.Read(record.Lsn, record.Payload.Span)
-        : new Configuration(Lsn.None, [.. firstVoters.Select(voter => new Member(voter, 1))], []);
+        : new Configuration(Lsn.None, [.. firstVoters.DefaultIfEmpty().Select(voter => new Member(voter, 1))], []);
 
     /// <summary>A crash leaves the old mark, so the step is repeated.</summary>
     private void SettleMove(TopologyContent content, Func<int, OfflineReplica?> open)
@@ -137,11 +138,11 @@ public sealed class OfflineReplica : ILogListener, IDisposable
         copy.Wipe();
 
         // Also those that have none of its keys, because they may have its functions.
-        foreach (int shard in content.Map.During(content.Map[_shard].BornIn).Parents.Where(content.Map.Runs))
+        foreach (int shard in content.Map.During(content.Map[_shard].BornIn).Parents)
         {
             using var parent = open(shard);
             if (parent is null || parent.IsPartial(content)) continue;
-            parent.CommitThroughPause(isAlone: content.PlacementOf(shard) is [var only] && only == _node.NodeId);
+            parent.CommitThroughPause(isAlone: content.PlacementOf(shard).All(node => node == _node.NodeId));
             copy.Add(parent._store);
             horizon = Math.Max(horizon, Math.Max(parent._store.Sessions.NewestBirth(), StoredMark.Of(parent._store).Horizon));
         }

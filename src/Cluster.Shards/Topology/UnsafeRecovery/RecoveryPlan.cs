@@ -32,7 +32,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 /// Invariants:
 /// I1 A shard whose survivors can elect a leader is never touched, unless it must take back its part in a move.
 /// I2 The replica with the highest (last term, last LSN) continues. It has every committed record that any survivor has.
-///    A partial copy of a move is worth nothing, so such a child continues where its parents are.
+///    A partial copy of a move is worth nothing, so such a child continues where its parents are, or theirs.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
@@ -61,24 +61,38 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
             if (isStuck && decided[shard].Outcome.Fate == ShardRecoveryKind.KeepsQuorum) decided[shard] = Alone(shard, reports, topology);
         }
 
-        // Parents have lower numbers, so one that is itself filled has its holder by then.
-        foreach (int child in topology.Map.Running)
+        // For each shard, the nodes that have its keys or can fill it. Parents have lower numbers, and may be gone (M36).
+        var sources = new List<Guid[]>();
+        for (int shard = 0; shard < topology.ShardCount; shard++)
         {
-            var outcome = decided[child].Outcome;
-            if (decided[child].Placement.Length > 1 || !MoveRecovery.IsEmptied(topology, child, outcome.Replica?.Phase ?? default))
+            var (parents, replicas) = (topology.Map.ParentsOf(shard), NewestFirst(shard, reports));
+            var (outcome, placement) = decided.GetValueOrDefault(shard, Decide(shard, reports, survivors));
+            if (placement.Length > 1 || !MoveRecovery.IsEmptied(topology, shard, outcome.Replica?.Phase ?? default))
+            {
+                var whole = replicas.Where(static (one, rank) => rank == 0 || one.Held.Phase == MovePhase.Sealed);
+                sources.Add([.. whole.Select(static one => one.Node)]);
                 continue;
+            }
+
+            if (!topology.Map.Runs(shard))
+            {
+                sources.Add([.. survivors.Where(HasAll)]);
+                continue;
+            }
+
             var holder = survivors.MaxBy(node => (ParentsAt(node).Length, ParentsAt(node).Count(parent =>
-                decided[parent].Outcome.Holder == node), node == outcome.Holder));
-            decided[child] = (outcome with { Holder = holder, FilledFrom = ParentsAt(holder) }, [holder]);
+                decided.GetValueOrDefault(parent).Outcome?.Holder == node), node == outcome.Holder));
+            decided[shard] = (outcome with { Holder = holder, FilledFrom = ParentsAt(holder) }, [holder]);
+            sources.Add(HasAll(holder) ? [holder] : []);
 
-            // Release 0.3.0 keeps the other holder. Survivors with different plans must reject each other.
+            // Earlier builds keep the other holder, or know no shard that is gone. Survivors with different plans must reject each other.
             if (holder != outcome.Holder) recovery = new Guid(SHA256.HashData(recovery.ToByteArray()).AsSpan(0, 16));
+            if (!ParentsAt(holder).All(topology.Map.Runs))
+                recovery = new Guid(SHA256.HashData([.. recovery.ToByteArray(), 1]).AsSpan(0, 16));
 
-            int[] ParentsAt(Guid node) => [.. topology.Map.ParentsOf(child).Where(topology.Map.Runs).Where(parent =>
-                decided[parent].Outcome is { FilledFrom: { } older } filled
-                    ? filled.Holder == node && older.Length == topology.Map.ParentsOf(parent).Length
-                    : NewestFirst(parent, reports).Where(static (one, rank) => rank == 0 || one.Held.Phase == MovePhase.Sealed)
-                        .Any(one => one.Node == node))];
+            int[] ParentsAt(Guid node) => [.. parents.Where(parent => sources[parent].Contains(node))];
+
+            bool HasAll(Guid node) => ParentsAt(node).Length == parents.Length;
         }
 
         var lineage = topology.Lineage.Recovered(recovery);

@@ -16,9 +16,7 @@ public sealed class ShardActor : UntypedActor
     public ShardActor(ShardServices services, LocalShard local)
     {
         _shard = local.Shard;
-        // One source for all shards, because logger factories keep a logger for each source that they have ever seen.
-        var log = Logging.GetLogger(Context.System.EventStream, "/user/node/shard", Context.System.Settings.LogFormatter);
-        _host = new ShardHost(services, local, new ActorMailbox(Self), new ShardLogger(log, _shard));
+        _host = new ShardHost(services, local, new ActorMailbox(Self), new ShardLogger(Context.GetLogger(), _shard));
     }
 
     public static Props Props(ShardServices services, LocalShard local) => Akka.Actor.Props.Create(() => new ShardActor(services, local));

@@ -191,7 +191,7 @@ internal sealed class ConnectionWriter(
     /// <summary>Waits for everything in flight: only then is it known whether a command has passed a deferred one.</summary>
     private async ValueTask OrderDeferredAsync()
     {
-        lock (ring.Submitting) _orderedUntil = ring.Tail; // I3
+        lock (ring.Submitting) _orderedUntil = ring.Tail; // RespConnection.I3
         var order = new DeferralOrder();
         for (long at = ring.Head; at < _orderedUntil; at++)
         {

@@ -5,6 +5,7 @@ using Cluster.Bench.Compare.Report;
 using Cluster.Bench.Compare.Servers;
 
 // The program of bench/run, which starts it in the repository's folder.
+if (args is [Baseline.Argument, .. var ports]) Baseline.Serve([.. ports.Select(int.Parse)]);
 Options options;
 try
 {

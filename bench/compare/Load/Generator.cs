@@ -20,7 +20,7 @@ internal static class Generator
                 var (address, keys) = routes[i % routes.Length];
                 clients.Add((target.IsEtcd
                     ? new EtcdClient(new Connection(address, target.Tls), work)
-                    : new RespClient(Resp.Connect(target, address), work, target.WaitsForReplica), keys));
+                    : new RespClient(Resp.Connect(target, address), work, target.Wait), keys));
             }
 
             var step = during is null ? Task.CompletedTask : Task.Factory.StartNew(during, TaskCreationOptions.LongRunning);

@@ -12,7 +12,7 @@ internal sealed class RespClient : Client
     private int _replies;
     private int _succeeded;
 
-    public RespClient(Connection connection, Work work, bool waitsForReplica) : base(connection)
+    public RespClient(Connection connection, Work work, string[] wait) : base(connection)
     {
         string[] words = [.. work.Command.Split(' ').Select(word => word == "VALUE"
             ? new string('#', Work.Digits).PadRight(work.ValueBytes, 'v')
@@ -20,7 +20,7 @@ internal sealed class RespClient : Client
         byte[] command = Resp.Encode(words);
         (_work, _commandBytes) = (work, command.Length);
         (_keyPlaces, _randomPlaces) = (PlacesOf('#'), PlacesOf('?'));
-        _wait = waitsForReplica && work.Expected == Expected.Ok ? Resp.Encode("WAIT", "1", "0") : [];
+        _wait = wait is not [] && work.Expected == Expected.Ok ? Resp.Encode(wait) : [];
         _request = [.. Enumerable.Repeat(command, work.Pipeline).SelectMany(bytes => bytes), .. _wait];
 
         int[] PlacesOf(char mark) =>
@@ -49,7 +49,7 @@ internal sealed class RespClient : Client
             var reply = Connection.Input[..Resp.Length(Connection.Input)];
             if (reply.IsEmpty) return null;
             bool isWait = _replies == keys.Length;
-            bool isGood = isWait ? reply[0] == ':' && Resp.Count(reply) > 0 : IsExpected(reply, keys[_replies]);
+            bool isGood = isWait ? CountsReplica(reply) : IsExpected(reply, keys[_replies]);
             if (!isGood) NoteError(reply);
             if (isWait && !isGood) _succeeded = 0;
             if (!isWait && isGood) _succeeded++;
@@ -58,6 +58,10 @@ internal sealed class RespClient : Client
 
         return _succeeded;
     }
+
+    /// <summary>WAIT replies with the replicas. WAITAOF replies with 1 for its own disk, and then the replicas.</summary>
+    private static bool CountsReplica(ReadOnlySpan<byte> reply) =>
+        (reply.StartsWith("*2\r\n:1\r\n"u8) ? reply[8..] : reply) is [(byte)':', ..] count && Resp.Count(count) > 0;
 
     private bool IsExpected(ReadOnlySpan<byte> reply, int key) => _work.Expected switch
     {

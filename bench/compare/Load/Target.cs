@@ -28,8 +28,8 @@ internal sealed record Target(DnsEndPoint[] Addresses)
     /// <summary>The arguments of AUTH, if any.</summary>
     public string[] Credentials { get; init; } = [];
 
-    /// <summary>Each pipeline of SETs ends with WAIT 1.</summary>
-    public bool WaitsForReplica { get; init; }
+    /// <summary>The command that ends each pipeline of SETs, if any. Its reply must count a replica.</summary>
+    public string[] Wait { get; init; } = [];
 
     public bool IsEtcd { get; init; }
 }

@@ -15,7 +15,10 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>What happens to the server during each round. The round then lasts as long as that does.</summary>
     public Action? During { get; init; }
 
-    public Target Target => Server!.Target with { Routing = Routing };
+    /// <summary>Replaces the server's <see cref="Target.Wait"/>.</summary>
+    public string[]? Wait { get; init; }
+
+    public Target Target => Server!.Target with { Routing = Routing, Wait = Wait ?? Server.Target.Wait };
 
     public bool Takes(Work work) => Only?.Contains(work) != false;
 }

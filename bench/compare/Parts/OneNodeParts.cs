@@ -28,6 +28,7 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
         var works = session.Selected(Work.Set, Work.Get, Work.Set.Pipelined(), Work.Get.Pipelined(), Work.Set.At(_options.Rate));
         if (works is []) return;
         Contender garnet = new(Names.Garnet, session.Start(Launcher.GarnetProgram, () => launcher.Garnet()));
+        Contender baseline = new(Names.Baseline, session.Start(Baseline.Program, () => launcher.Baseline()));
         Contender[] secure =
         [
             Node(Names.Tls(Names.Cluster), _options.Program, usesTls: true),
@@ -35,9 +36,9 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
             new(Names.Tls(Names.Garnet), session.Start(Launcher.GarnetProgram, () => launcher.Garnet(usesTls: true))),
         ];
         Work[] few = [Work.Set, Work.Get.Pipelined()];
-        Contender[] all = [.. plain, garnet, .. secure.Select(contender => contender with { Only = few })];
+        Contender[] all = [.. plain, garnet, baseline, .. secure.Select(contender => contender with { Only = few })];
         session.Fill(all, Work.Set);
-        results.One = session.Rounds(all, works);
+        results.One = session.Rounds(all, works, counts: true);
         foreach (var contender in all.Except(plain)) contender.Server?.Stop();
     }
 

@@ -56,7 +56,8 @@ internal sealed class Session(Options options)
     /// Warms each server up with its work. Then each round measures one work after the other on all servers, in alternating order,
     /// because the speed of a shared disk drifts within minutes.
     /// </summary>
-    public Figures Rounds(Contender[] contenders, Work[] works)
+    /// <param name="counts">Adds a round that counts and is not timed, because tracing system calls slows them.</param>
+    public Figures Rounds(Contender[] contenders, Work[] works, bool counts = false)
     {
         Warm(contenders, works);
         var figures = new Figures([.. contenders.Select(contender => contender.Name)], works);
@@ -73,6 +74,8 @@ internal sealed class Session(Options options)
             }
         }
 
+        foreach (var work in counts ? works : [])
+            foreach (var contender in contenders.Where(contender => contender.Takes(work))) Count(contender, work, figures);
         return figures;
     }
 
@@ -117,6 +120,16 @@ internal sealed class Session(Options options)
             Complain($"{name} failed: {error.Message}");
         }
     }
+
+    private void Count(Contender contender, Work work, Figures figures) => Try(contender.Name, contender.Server, () =>
+    {
+        Sample? sample = null;
+        var totals = contender.Server?.Counter?.During(
+            () => sample = Run(contender, work with { Name = $"counting, {work.Name}" }, options.Round, rest: TimeSpan.Zero));
+        if (sample is { Succeeded: > 0 and var operations })
+            figures.Counts[(contender.Name, work.Name)] = totals!.ToDictionary(total => total.Key, total => total.Value / operations);
+        contender.Server?.Settle(ShortRest);
+    });
 
     private Sample? Run(Contender contender, Work work, TimeSpan duration, TimeSpan rest, Action? during = null)
     {

@@ -61,20 +61,21 @@ internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results
             .. builds.Select(build => new Contender(build.Name(Names.Cluster), build.Three) { Routing = Routing.Leaders }),
             new(Names.Tls(Names.Cluster), Nodes(_options.Program, 3, usesTls: true)) { Routing = Routing.Leaders, Only = [Set64, Get64] },
         ];
+        Contender valkey = new(Names.ValkeyWait, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)))
+        {
+            Only = [Work.Set, Set64, Work.Set.Pipelined(), _fixed],
+        };
         Contender[] all =
         [
-            .. ours,
-            new(Names.ValkeyWait, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)))
-            {
-                Only = [Work.Set, Set64, Work.Set.Pipelined(), _fixed],
-            },
+            .. ours, valkey, valkey with { Name = Names.ValkeyWaitAof, Wait = ["WAITAOF", "1", "1", "0"] },
             new(Names.Etcd, session.Start(Launcher.EtcdProgram, launcher.Etcd)) { Only = [Set64, Get64, _fixed] },
+            new(Names.Baseline, session.Start(Baseline.Program, () => launcher.Baseline(followers: 2))),
         ];
         session.Fill(all, Work.Set);
         session.Warm(ours, Works);
         AwaitSpreadLeaders(ours);
-        results.Three = session.Rounds(all, Works);
-        foreach (var contender in all.Skip(builds.Length)) contender.Server?.Stop();
+        results.Three = session.Rounds(all, Works, counts: true);
+        foreach (var server in all.Skip(builds.Length).Select(contender => contender.Server).Distinct()) server?.Stop();
     }
 
     private void Shards(Build[] builds)
@@ -82,7 +83,7 @@ internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results
         Contender[] all = [.. builds.SelectMany(Sharded)];
         session.Warm([.. all.Where(contender => contender.Server is { IsCold: true })], [Work.Set]);
         AwaitSpreadLeaders(all);
-        results.Shards = session.Rounds(all, [Work.Set]);
+        results.Shards = session.Rounds(all, [Work.Set], counts: true);
     }
 
     private Contender[] Sharded(Build build)

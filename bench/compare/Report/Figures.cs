@@ -11,6 +11,9 @@ internal sealed class Figures(string[] servers, Work[] works)
 
     public Work[] Works => works;
 
+    /// <summary>What one operation costs on all processes of a server, by the name of the count.</summary>
+    public Dictionary<(string Server, string Work), Dictionary<string, double>> Counts { get; } = [];
+
     public void Add(string server, Work work, Sample sample) => _samples.Add((server, work.Name, sample));
 
     public Sample[] Of(string server, Work work) =>

@@ -1,5 +1,6 @@
 using Cluster.Bench.Compare.Load;
 using Cluster.Bench.Compare.Parts;
+using Cluster.Bench.Compare.Servers;
 
 namespace Cluster.Bench.Compare.Report;
 
@@ -18,6 +19,9 @@ internal static class Tables
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));
         if (results.Shards is { } shards) yield return ("shards", Shards(shards));
+        (string, Figures?)[] counts = [("one", results.One), ("three", results.Three), ("shards", results.Shards)];
+        foreach (var (name, counted) in counts)
+            if (counted is { Counts.Count: > 0 }) yield return ($"counts-{name}", Counts(counted));
         if (results.Moves is { } moves) yield return ("moves", Moves(moves, moves.Works.Single()));
         if (results.Failover is { } failover) yield return ("failover", Failover(failover));
     }
@@ -53,6 +57,7 @@ internal static class Tables
             Sharded("SET through one of three nodes, 3 shards, against 1 shard at its leader", Names.ThreeShards),
             Sharded("the same with 32 shards", Names.ManyShards),
             Against("three nodes, SET, against Valkey with `WAIT 1`", results.Three, Names.ValkeyWait, Work.Set),
+            Against("the same against Valkey with `WAITAOF 1 1`", results.Three, Names.ValkeyWaitAof, Work.Set),
             Against("three nodes, SET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Set64),
             Against("three nodes, GET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Get64),
             Against("one node, SET, against Valkey", results.One, Names.Valkey, Work.Set),
@@ -65,7 +70,23 @@ internal static class Tables
 
     private static string ByServer(Figures figures) => Table(
         ["server", .. figures.Works.Select(work => work.PerSecond > 0 ? $"p99 of {work.Name}" : work.Name)],
-        figures.Servers.Select(server => (string[])[server, .. figures.Works.Select(work => Cell(figures, server, work))]));
+        [
+            .. figures.Servers.Select(server => (string[])[server, .. figures.Works.Select(work => Cell(figures, server, work))]),
+            .. figures.Servers.Where(Names.Baseline.Equals).Select(baseline => (string[])
+            [
+                $"{Names.Cluster} against the {baseline}",
+                .. figures.Works.Select(work => work.PerSecond > 0 ? None : Ratio(figures.Ratio(Names.Cluster, baseline, work))),
+            ]),
+        ]);
+
+    private static string Counts(Figures figures) => Table(
+        ["work", "server", .. Counter.Names],
+        figures.Counts.Select(row => (string[])
+        [
+            row.Key.Work, row.Key.Server,
+            .. Counter.Names.Select(
+                name => !row.Value.TryGetValue(name, out double each) ? None : each < 9.995 ? $"{each:F2}" : $"{each:N0}"),
+        ]));
 
     private static string ByWork(Figures figures) => Table(
         ["work", .. figures.Servers, "against Valkey"],

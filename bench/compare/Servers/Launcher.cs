@@ -35,7 +35,8 @@ internal sealed class Launcher(Workplace place)
         var server = new Server(new Target(Addresses(resp)) { Tls = certificate?.Client }, processes)
         {
             IsCold = true,
-            Compaction = (() => MergedBytes(http[0]) / 1e9, "GB merged"),
+            HttpPorts = http,
+            Compaction = (() => Counter.Sum(Counter.Scrape(http[..1]), "cluster_shard_merged_bytes_total") / 1e9, "GB merged"),
         };
         return Ready(server, folder, processes);
 
@@ -44,6 +45,21 @@ internal sealed class Launcher(Workplace place)
             $"cluster.node-name=node-{i}", $"cluster.resp.port={resp[i]}", $"cluster.http.port={http[i]}",
             $"akka.remote.dot-netty.tcp.port={remoting[i]}",
         ];
+    }
+
+    public Server Baseline(int followers = 0)
+    {
+        List<Process> processes = [];
+        int[] ports = Ports(1 + followers);
+        Server? server = null;
+        foreach (int[] own in (int[][])[.. ports[1..].Select(port => (int[])[port]), ports])
+        {
+            string folder = place.NewFolder();
+            processes.Add(place.Start(folder, Servers.Baseline.Program, [Servers.Baseline.Argument, .. own.Select(port => $"{port}")]));
+            server = Ready(new Server(new Target(Addresses(own[..1])), [.. processes]), folder, [.. processes]);
+        }
+
+        return server!;
     }
 
     /// <summary>With replicas, clients send WAIT 1 after their writes.</summary>
@@ -63,7 +79,7 @@ internal sealed class Launcher(Workplace place)
                 "--tls-cert-file", certificate.Pem, "--tls-key-file", certificate.Pem,
             ],
         ])).ToArray();
-        var target = new Target(Addresses(ports[..1])) { Tls = certificate?.Client, WaitsForReplica = replicas > 0 };
+        var target = new Target(Addresses(ports[..1])) { Tls = certificate?.Client, Wait = replicas > 0 ? ["WAIT", "1", "0"] : [] };
         var server = new Server(target, processes)
         {
             Compaction = (() => double.Parse(Info("persistence", "aof_rewrites"), CultureInfo.InvariantCulture), "× rewritten"),
@@ -153,13 +169,5 @@ internal sealed class Launcher(Workplace place)
         }
 
         throw new IOException($"it did not start: {problem}\n{Workplace.LogEnd(folder)}");
-    }
-
-    private static double MergedBytes(int httpPort)
-    {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return http.GetStringAsync($"http://{Host}:{httpPort}/metrics").GetAwaiter().GetResult().Split('\n')
-            .Where(line => line.StartsWith("cluster_shard_merged_bytes_total", StringComparison.Ordinal))
-            .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
     }
 }

@@ -18,6 +18,12 @@ internal sealed class Server(Target target, Process[] processes)
     /// <summary>What it has done so far to reclaim the space of overwritten values, and the unit of that number.</summary>
     public (Func<double> Read, string Unit)? Compaction { get; init; }
 
+    /// <summary>Those of Cluster's nodes.</summary>
+    public int[] HttpPorts { get; init; } = [];
+
+    /// <summary>Null for a server on other machines.</summary>
+    public Counter? Counter => processes is [] ? null : new(processes, HttpPorts);
+
     /// <summary>It includes child processes, such as the one that rewrites Valkey's log. A remote node reports its own.</summary>
     public TimeSpan ProcessorTime() => processes is []
         ? TimeSpan.FromSeconds(target.Addresses.Sum(address => ((string[])["used_cpu_sys", "used_cpu_user"])

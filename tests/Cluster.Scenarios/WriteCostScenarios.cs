@@ -1,0 +1,71 @@
+using System.Globalization;
+using Cluster.Scenarios.Harness;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios;
+
+/// <summary>
+/// Counts what a replicated SET of 100 bytes costs on all three nodes together. One client waits for each pipeline, so a slow machine forms
+/// no larger batches than a fast one. It only adds heartbeats, and therefore the cheapest round counts.
+/// </summary>
+[Trait("Tier", "2"), Collection(nameof(Alone))]
+public sealed class WriteCostScenarios(ITestOutputHelper output)
+{
+    private const int Rounds = 5, PipelinesPerRound = 200;
+
+    private static readonly string[] Metrics =
+    [
+        "dotnet_allocated_bytes_total", "cluster_link_sent_frames_total", "cluster_link_sent_bytes_total",
+        "cluster_storage_written_bytes_total",
+    ];
+
+    /// <summary>By the length of the pipeline, in the order of the metrics. Lower a budget when a change lowers the count.</summary>
+    private static readonly (int Pipeline, double[] Budgets)[] Rows = [(1, [1, 1, 1, 1]), (32, [1, 1, 1, 1])];
+
+    [Fact]
+    public async Task A_replicated_write_stays_within_its_budgets_of_allocations_frames_and_bytes()
+    {
+        using var cluster = new ThreeNodes("cluster.shards=1");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        using var http = new HttpClient();
+        List<string> above = [];
+        foreach (var (pipeline, budgets) in Rows)
+        {
+            List<double[]> rounds = [];
+            while (rounds.Count < Rounds) rounds.Add(await CountAsync(cluster, http, pipeline));
+            foreach (var (i, metric) in Metrics.Index())
+            {
+                double each = rounds.Min(round => round[i]);
+                string line = $"{metric} for each SET in pipelines of {pipeline}: {each:F2}, with a budget of {budgets[i]}";
+                output.WriteLine(line);
+                Assert.True(each > 0, line);
+                if (each > budgets[i]) above.Add(line);
+            }
+        }
+
+        Assert.Empty(above);
+    }
+
+    private static async Task<double[]> CountAsync(ThreeNodes cluster, HttpClient http, int pipeline)
+    {
+        using var client = (await cluster.LeaderOfMostAsync()).Connect();
+        string[][] sets = [.. Enumerable.Range(0, pipeline).Select(key => (string[])["SET", $"key:{key:D12}", new string('v', 100)])];
+        double[] before = await TotalsAsync(cluster, http);
+        for (int i = 0; i < PipelinesPerRound; i++)
+        {
+            await client.SendAsync(sets);
+            Assert.All(await client.ReceiveAsync(pipeline), reply => Assert.True(reply.IsOk, reply.Text));
+        }
+
+        return [.. (await TotalsAsync(cluster, http)).Zip(before, (after, earlier) => (after - earlier) / (PipelinesPerRound * pipeline))];
+    }
+
+    private static async Task<double[]> TotalsAsync(ThreeNodes cluster, HttpClient http)
+    {
+        string[] pages = await Task.WhenAll(cluster.All.Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics")));
+        var samples = pages.SelectMany(page => page.Split('\n')).ToLookup(line => line.Split('{', ' ')[0], line => line.Split(' ')[^1]);
+        return [.. Metrics.Select(metric => samples[metric].Sum(value => double.Parse(value, CultureInfo.InvariantCulture)))];
+    }
+}

@@ -1,0 +1,82 @@
+{{/* A size in Mi, Gi or Ti as a number of MiB. */}}
+{{- define "cluster.mebibytes" -}}
+{{ mul (regexFind "^[0-9]+" .) (get (dict "Mi" 1 "Gi" 1024 "Ti" 1048576) (regexFind "[A-Z]i$" .)) }}
+{{- end }}
+
+{{/*
+The log that one shard may retain, in MiB. Slots, the archive and absent replicas retain the same files, so their limits do not add up.
+Every node gets the same limit, which the smallest volume decides.
+*/}}
+{{- define "cluster.retainedLog" -}}
+{{- $volume := include "cluster.mebibytes" .Values.voters.storage }}
+{{- if .Values.readers.count }}
+{{- $volume = min $volume (include "cluster.mebibytes" .Values.readers.storage) }}
+{{- end }}
+{{- /* Merges of a busy shard wait for up to 768 MiB of garbage (docs/operations/disks.md). */}}
+{{- if lt (div $volume .Values.shards) 2048 }}
+{{- fail (printf "storage: each shard needs 2Gi, so set at least %dGi" (mul 2 .Values.shards)) }}
+{{- end }}
+{{- div $volume (mul 4 .Values.shards) }}
+{{- end }}
+
+{{/* The settings of a role. A change restarts its pods. Takes (list $ ROLE). */}}
+{{- define "cluster.settings" -}}
+{{- $root := first . }}
+{{- $role := last . }}
+{{- $values := $root.Values }}
+{{- $group := get $values (print $role "s") }}
+{{- $log := include "cluster.retainedLog" $root -}}
+cluster {
+  role = {{ $role }}
+  data-dir = "/var/lib/cluster/data"
+  shards = {{ $values.shards }}
+  identity = {{ ternary "standalone" "cluster" $values.standalone }}
+  log-format = json
+  memory-limit = {{ div (mul 9 (include "cluster.mebibytes" $group.memory)) 10 }}MiB
+  wal-keep-bytes = {{ min 1024 $log }}MiB
+  slots.max-bytes = {{ $log }}MiB
+  archive.max-behind-bytes = {{ $log }}MiB
+  secret-file = "/etc/cluster-credentials/secret"
+  resp.acl-file = "/etc/cluster-credentials/users.acl"
+  resp.host = "0.0.0.0"
+  http.host = "0.0.0.0"
+  http.require-credentials = on
+  {{- if $values.tls.enabled }}
+  tls.certificate = "/etc/cluster-tls/tls.crt"
+  tls.key = "/etc/cluster-tls/tls.key"
+  resp.tls = on
+  http.require-tls = on
+  {{- end }}
+  {{- with include "cluster.archiveUrl" $root }}
+  archive.url = {{ quote . }}
+  archive.keep-for = {{ $values.archive.keepFor }}
+  archive.recipients = {{ toJson $values.archive.recipients }}
+  archive.replaces = {{ toJson $values.archive.replaces }}
+  {{- end }}
+  {{- if eq $role "reader" }}
+  reader-databases = {{ toJson $group.databases }}
+  resp.readonly = {{ $group.readOnly }}
+  {{- end }}
+}
+{{ $values.settings }}
+{{ $group.settings }}
+{{- end }}
+
+{{/*
+How a starting node finds the others. Running nodes do not need it, so growing and shrinking restart no pod.
+A new cluster needs every voter. With fewer, added pods or pods with new volumes could found a second one. Takes (list $ ROLE).
+*/}}
+{{- define "cluster.discovery" -}}
+{{- $root := first . }}
+{{- $values := $root.Values }}
+{{- $seeds := include "cluster.pods" (list $root "voter") | fromJsonArray }}
+{{- if not $values.bootstrap }}
+{{- $seeds = concat $seeds (include "cluster.pods" (list $root "reader") | fromJsonArray) }}
+{{- end -}}
+cluster.bootstrap-expect = {{ ternary $values.voters.count 0 (and $values.bootstrap (eq (last .) "voter")) }}
+akka.cluster.seed-nodes = [
+{{- range $seeds }}
+  "{{ ternary "akka.ssl.tcp" "akka.tcp" $values.tls.enabled }}://cluster@{{ . }}.{{ include "cluster.domain" $root }}:4053"
+{{- end }}
+]
+{{- end }}

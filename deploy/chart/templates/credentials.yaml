@@ -1,0 +1,24 @@
+{{- if not .Values.credentialsSecret }}
+{{- $name := include "cluster.credentialsSecret" . }}
+{{- $kept := dig "data" dict (lookup "v1" "Secret" .Release.Namespace $name) }}
+{{- $users := dict "admin" "~* &* +@all" "prometheus" "http:metrics" }}
+{{- range $user, $rules := .Values.users }}
+{{- if $rules }}{{ $_ := set $users $user $rules }}{{ end }}
+{{- end }}
+{{- $acl := ternary "" "user default off\n" (hasKey $users "default") }}
+# An upgrade keeps the secret and the passwords that exist.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}
+  labels: {{- include "cluster.labels" . | nindent 4 }}
+data:
+  secret: {{ get $kept "secret" | default (randAlphaNum 48 | b64enc) | quote }}
+  metrics-user: {{ b64enc "prometheus" | quote }}
+  {{- range $user, $rules := $users }}
+  {{- $password := get $kept (print "password-" $user) | b64dec | default (randAlphaNum 32) }}
+  {{- $acl = printf "%suser %s on #%s %s\n" $acl $user (sha256sum $password) $rules }}
+  password-{{ $user }}: {{ b64enc $password | quote }}
+  {{- end }}
+  users.acl: {{ b64enc $acl | quote }}
+{{- end }}

@@ -15,6 +15,9 @@ public class ReadmeTests(ITestOutputHelper log)
     /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
 
+    /// <summary>A folder whose ./cluster is an installed program, from .ci/tour.</summary>
+    private static readonly string? Installed = Environment.GetEnvironmentVariable("CLUSTER_README_INSTALLED");
+
     /// <summary>Inside tests/windows/session, which has its own network.</summary>
     private static readonly bool UsesWine = Environment.GetEnvironmentVariable("CLUSTER_README_WINE") == "1";
 
@@ -25,11 +28,10 @@ public class ReadmeTests(ITestOutputHelper log)
     {
         using var folder = new TemporaryFolder();
         File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
-        File.CreateSymbolicLink(Path.Combine(folder.Path, "hocon"), Repository.Path("hocon"));
         var patience = Clone is null ? Client.Patience : TimeSpan.FromMinutes(30);
-        using var terminal = new Terminal(Clone ?? folder.Path, ownNetwork: Clone is null && !UsesWine, patience);
+        using var terminal = new Terminal(Clone ?? Installed ?? folder.Path, ownNetwork: Clone is null && !UsesWine, patience);
         if (UsesWine) await terminal.UseWindowsAsync(Repository.Path("tests", "windows", "run"));
-        var steps = Regex.Matches(Readme, @"^\$ (.*)\n((?:(?!\$ |```).*\n)*)", RegexOptions.Multiline);
+        var steps = Regex.Matches(Readme.Replace("\\\n", ""), @"^\$ (.*)\n((?:(?!\$ |```).*\n)*)", RegexOptions.Multiline);
         Assert.NotEmpty(steps);
         foreach (var (command, shown) in steps.Select(step => (step.Groups[1].Value, step.Groups[2].Value)))
         {

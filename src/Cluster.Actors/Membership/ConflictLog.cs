@@ -1,13 +1,8 @@
-using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Event;
-using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Host;
-using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
 

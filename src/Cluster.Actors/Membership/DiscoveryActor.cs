@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Event;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Host;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
@@ -37,11 +35,9 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     private readonly DiscoverySettings _settings;
     private readonly NodeContext _node;
     private readonly BootstrapCore _bootstrap;
-
     private readonly JoinCore _join;
     private readonly AkkaMembership _membership;
     private readonly ConflictLog _conflicts;
-
     private readonly MonotonicClock _clock;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
@@ -54,6 +50,65 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     private long _announcedAt = long.MinValue / 2;
     private TopologyContent? _unstored;
     private bool _ended;
+
+    public DiscoveryActor(NodeContext node)
+    {
+        var settings = node.Contact;
+        _node = node;
+        _settings = settings;
+        _clock = new MonotonicClock(node.Time);
+        _bootstrap = new BootstrapCore(
+            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
+        { ReadDatabases = settings.ReadDatabases };
+        _join = new JoinCore(settings.Self);
+        _membership = new AkkaMembership(node, _join, Context.System, Self, _log);
+        _conflicts = new ConflictLog(_log, _clock);
+        _startedAt = Now;
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private long Now => _clock.Now;
+
+    private TopologyContent? Topology => _bootstrap.Committed;
+
+    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
+    private TimeSpan IdentityWait => _settings.IdentityWait
+        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
+
+    public static Props Props(NodeContext node) =>
+        Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick: OnTick(); break;
+            case ContactInfo info: OnContact(info); break;
+            case NodesMoved moved: OnNodesMoved(moved); break;
+            case Propose propose: OnPropose(propose); break;
+            case ProposalConfirmed confirmed: OnConfirmed(confirmed); break;
+            case ProposalConflict conflict: OnConflict(conflict); break;
+            case AbandonProposal proposal: OnAbandon(proposal); break;
+            case ProposalRefused refused: OnProposalRefused(refused); break;
+            case TopologyCommitted committed: OnTopologyCommitted(committed); break;
+            case TopologyChanged changed: OnTopologyChanged(changed); break;
+            case TopologyRequest: OnTopologyRequest(); break;
+            case Announce announce: OnAnnounce(announce); break;
+            case AnnounceRefused announceRefused: OnAnnounceRefused(announceRefused); break;
+            case GrantRequest request: OnGrantRequest(request); break;
+            case GrantAnswer answer: OnGrantAnswer(answer); break;
+            case UnauthenticatedMessage unproven: OnUnproven(unproven); break;
+            case SecretRefused secretRefused: OnSecretRefused(secretRefused); break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void PreStart()
+    {
+        Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
+        OnTick();
+    }
 
     private void Probe(long now)
     {
@@ -113,59 +168,6 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         _ended = true;
         Timers.CancelAll();
-    }
-
-    public DiscoveryActor(NodeContext node)
-    {
-        var settings = node.Contact;
-        _node = node;
-        _settings = settings;
-        _clock = new MonotonicClock(node.Time);
-        _bootstrap = new BootstrapCore(
-            settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
-        { ReadDatabases = settings.ReadDatabases };
-        _join = new JoinCore(settings.Self);
-        _membership = new AkkaMembership(node, _join, Context.System, Self, _log);
-        _conflicts = new ConflictLog(_log, _clock);
-        _startedAt = Now;
-    }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private long Now => _clock.Now;
-
-    public static Props Props(NodeContext node) =>
-        Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
-
-    protected override void OnReceive(object message)
-    {
-        switch (message)
-        {
-            case Tick: OnTick(); break;
-            case ContactInfo info: OnContact(info); break;
-            case NodesMoved moved: OnNodesMoved(moved); break;
-            case Propose propose: OnPropose(propose); break;
-            case ProposalConfirmed confirmed: OnConfirmed(confirmed); break;
-            case ProposalConflict conflict: OnConflict(conflict); break;
-            case AbandonProposal proposal: OnAbandon(proposal); break;
-            case ProposalRefused refused: OnProposalRefused(refused); break;
-            case TopologyCommitted committed: OnTopologyCommitted(committed); break;
-            case TopologyChanged changed: OnTopologyChanged(changed); break;
-            case TopologyRequest: OnTopologyRequest(); break;
-            case Announce announce: OnAnnounce(announce); break;
-            case AnnounceRefused announceRefused: OnAnnounceRefused(announceRefused); break;
-            case GrantRequest request: OnGrantRequest(request); break;
-            case GrantAnswer answer: OnGrantAnswer(answer); break;
-            case UnauthenticatedMessage unproven: OnUnproven(unproven); break;
-            case SecretRefused secretRefused: OnSecretRefused(secretRefused); break;
-            default: Unhandled(message); break;
-        }
-    }
-
-    protected override void PreStart()
-    {
-        Timers.StartPeriodicTimer("tick", Tick.Instance, TickInterval);
-        OnTick();
     }
 
     private void OnTick()
@@ -320,8 +322,6 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
             if (remote.Length > 0) At(remote).Tell(message, Self);
         _bootstrap.Outbox.Clear();
     }
-
-    private TopologyContent? Topology => _bootstrap.Committed;
 
     private void OnTopologyRequest()
     {
@@ -478,10 +478,6 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         foreach (string remote in message.Remotes.Take(Topology?.Nodes.Length ?? Math.Max(1, _settings.Expect)).Except(ContactPoints()))
             if (remote != _settings.Self.Remote) At(remote).Tell(OwnInfo(isAnswer: false, Now), Self);
     }
-
-    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
-    private TimeSpan IdentityWait => _settings.IdentityWait
-        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
 
     private bool HasAskedEnough(TimeSpan waited) => (AllHaveReplied() || waited >= IdentityWait)
         && (Topology is not null || _contacts.Values.Any(contact => contact.Info.Lineage is not null)

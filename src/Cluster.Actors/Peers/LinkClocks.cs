@@ -1,15 +1,5 @@
-using Akka.Actor;
 using Akka.Event;
-using Akka.Remote;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.Peers.Requests;
-using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
-using Cluster.Shards.Host.Parking;
-using Cluster.Shards.PubSub;
 
 namespace Cluster.Actors.Peers;
 

@@ -9,7 +9,6 @@ using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Host.Parking;
-using Cluster.Shards.PubSub;
 using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 
 namespace Cluster.Actors.Peers;
@@ -55,6 +54,86 @@ public sealed class PeerLink : UntypedActor, IWithTimers
 
     private bool _closed;
     private string _refusal = "";
+    private readonly Queue<(IActorRef Asker, long Attempt, LinkTranscript Transcript)> _challenged = [];
+    private bool _awaitsAnswer;
+    private Guid _nonce;
+    private LinkTranscript? _asking;
+    private readonly ItemReassembler _gathered = new();
+    private readonly LinkSeals _seals = new();
+    private readonly LinkClocks _readings;
+    private readonly LinkSender _sender;
+    private bool _hasBroker;
+    private readonly List<VouchChange> _vouched = [];
+    private readonly List<int> _doubtful = [];
+    private NodePair _pair = null!;
+
+    public PeerLink(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks)
+    {
+        _settings = settings;
+        _address = address;
+        _peers = peers;
+        _port = new LinkPort(Self, settings.WaitingBytesMax);
+        _status = peers.Links.Of(address.Node);
+        _readings = new LinkClocks(clocks, settings, _status, () => _address.Name, _log);
+        _sender = new LinkSender(settings, _port, _status, peers.Parked, clocks.Hybrid, _readings, _seals, Self);
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>Shards unpark after this long without a valid heartbeat, which is before their election timers expire.</summary>
+    private long PatienceMicros => (long)(_settings.HeartbeatInterval * 2).TotalMicroseconds;
+
+    public static Props Props(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks) =>
+        Akka.Actor.Props.Create(() => new PeerLink(settings, address, peers, clocks)).WithDispatcher(BatchingExecutor.DispatcherId);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Wake: _sender.Pump(); break;
+            case PeerFrame frame: OnFrame(frame); break;
+            case HeartbeatTick: OnHeartbeatTick(); break;
+            case HelloTick: SayHello(); break;
+            case Hello hello: OnHello(hello); break;
+            case HelloChallenge challenge: OnChallenge(challenge); break;
+            case HelloProof proof: OnProof(proof); break;
+            case HelloAccepted accepted: OnAccepted(accepted); break;
+            case HelloRefused refused: OnRefused(refused); break;
+            case PeerAddress address: OnMoved(address); break;
+            case DisassociatedEvent disassociatedEvent: OnDisassociated(disassociatedEvent); break;
+            case ParkingNews: OnParkingNews(); break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void PreStart()
+    {
+        _peers.Open(_address.Node, _port);
+        _status.Attach(_port);
+        OpenPair();
+        _sender.Broker = _peers.Broker.Attach(_address.Node, _port.Wake);
+        Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+        Timers.StartPeriodicTimer("heartbeat", HeartbeatTick.Instance, _settings.HeartbeatInterval);
+        SayHello();
+    }
+
+    protected override void PostStop()
+    {
+        _peers.Close(_address.Node, _port);
+        // In this order: a shard that parked after the check would never be woken.
+        _pair.Close();
+        CheckParked(patienceMicros: -1);
+        _sender.Broker.Lost();
+        _status.Attach(null);
+        if (_sender.Remote is not null)
+        {
+            _status.NoteLost();
+            Context.System.EventStream.Publish(new PeerLost(_address.Node, "the link was stopped"));
+        }
+
+        _sender.Dispose();
+        _seals.Drop();
+    }
 
     private void Connect(IActorRef remote, long process, FrameSeal? seal)
     {
@@ -136,11 +215,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         else _sender.IsQuiet = true;
     }
 
-    private readonly Queue<(IActorRef Asker, long Attempt, LinkTranscript Transcript)> _challenged = [];
-    private bool _awaitsAnswer;
-    private Guid _nonce;
-    private LinkTranscript? _asking;
-
     private void SayHello()
     {
         if (_sender.Remote is not null) return;
@@ -158,16 +232,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
     }
 
-    private readonly ItemReassembler _gathered = new();
-    private readonly LinkSeals _seals = new();
-    private readonly LinkClocks _readings;
-    private readonly LinkSender _sender;
-
-    private bool _hasBroker;
-    private readonly List<VouchChange> _vouched = [];
-    private readonly List<int> _doubtful = [];
-    private NodePair _pair = null!;
-
     private void NotePeerLevels(FeatureRange? levels)
     {
         _readings.Begin(levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords);
@@ -175,71 +239,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         _sender.Window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Highest >= FeatureLevels.PeerRequests);
         _status.Requests.IsOlder = Math.Min(levels?.Highest ?? 0, _settings.Levels.Highest) < FeatureLevels.PeerRequests;
         _hasBroker = levels?.Highest >= FeatureLevels.Collections && _settings.Levels.Highest >= FeatureLevels.Collections;
-    }
-
-    public PeerLink(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks)
-    {
-        _settings = settings;
-        _address = address;
-        _peers = peers;
-        _port = new LinkPort(Self, settings.WaitingBytesMax);
-        _status = peers.Links.Of(address.Node);
-        _readings = new LinkClocks(clocks, settings, _status, () => _address.Name, _log);
-        _sender = new LinkSender(settings, _port, _status, peers.Parked, clocks.Hybrid, _readings, _seals, Self);
-    }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    public static Props Props(PeerSettings settings, PeerAddress address, NodePeers peers, NodeClocks clocks) =>
-        Akka.Actor.Props.Create(() => new PeerLink(settings, address, peers, clocks)).WithDispatcher(BatchingExecutor.DispatcherId);
-
-    protected override void OnReceive(object message)
-    {
-        switch (message)
-        {
-            case Wake: _sender.Pump(); break;
-            case PeerFrame frame: OnFrame(frame); break;
-            case HeartbeatTick: OnHeartbeatTick(); break;
-            case HelloTick: SayHello(); break;
-            case Hello hello: OnHello(hello); break;
-            case HelloChallenge challenge: OnChallenge(challenge); break;
-            case HelloProof proof: OnProof(proof); break;
-            case HelloAccepted accepted: OnAccepted(accepted); break;
-            case HelloRefused refused: OnRefused(refused); break;
-            case PeerAddress address: OnMoved(address); break;
-            case DisassociatedEvent disassociatedEvent: OnDisassociated(disassociatedEvent); break;
-            case ParkingNews: OnParkingNews(); break;
-            default: Unhandled(message); break;
-        }
-    }
-
-    protected override void PreStart()
-    {
-        _peers.Open(_address.Node, _port);
-        _status.Attach(_port);
-        OpenPair();
-        _sender.Broker = _peers.Broker.Attach(_address.Node, _port.Wake);
-        Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
-        Timers.StartPeriodicTimer("heartbeat", HeartbeatTick.Instance, _settings.HeartbeatInterval);
-        SayHello();
-    }
-
-    protected override void PostStop()
-    {
-        _peers.Close(_address.Node, _port);
-        // In this order: a shard that parked after the check would never be woken.
-        _pair.Close();
-        CheckParked(patienceMicros: -1);
-        _sender.Broker.Lost();
-        _status.Attach(null);
-        if (_sender.Remote is not null)
-        {
-            _status.NoteLost();
-            Context.System.EventStream.Publish(new PeerLost(_address.Node, "the link was stopped"));
-        }
-
-        _sender.Dispose();
-        _seals.Drop();
     }
 
     private void OnMoved(PeerAddress address)
@@ -452,9 +451,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         if (_hasBroker) _sender.Broker.Reached();
         else _sender.Broker.Lost();
     }
-
-    /// <summary>Shards unpark after this long without a valid heartbeat, which is before their election timers expire.</summary>
-    private long PatienceMicros => (long)(_settings.HeartbeatInterval * 2).TotalMicroseconds;
 
     private void OpenPair()
     {

@@ -1,20 +1,6 @@
-using System.Collections.Immutable;
 using System.Text;
-using Akka.Actor;
-using Akka.Cluster;
 using Akka.Event;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Peers;
-using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Wire;
-using Cluster.Shards.Resharding;
-using Cluster.Shards.Resharding.Planning;
-using Cluster.Shards.Topology.Placement;
-using Cluster.Shards.Topology.Reports;
-using Cluster.Storage;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;
 

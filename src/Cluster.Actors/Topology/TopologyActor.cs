@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -63,82 +62,10 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     /// <summary>The last snapshot from this actor. The shards of a rebuilt ActorSystem have not seen earlier ones.</summary>
     private TopologySnapshot? _published;
 
-    private void OnRecord(TopologyRecordCommitted message)
-    {
-        _recordLsn = message.Lsn;
-        try
-        {
-            var content = TopologyContent.Decode(message.Payload);
-            _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
-            Adopt(content);
-        }
-        catch (WireFormatException damaged)
-        {
-            _log.Error("the topology record at LSN {Lsn} is damaged or from a newer build; keeping the current topology: {Cause}",
-                message.Lsn, damaged.Message);
-        }
-    }
-
-    private void Adopt(TopologyContent content)
-    {
-        if (!content.IsNewerThan(_content)) return;
-        if (_node.Contact.Levels.Refusal("this node", content.RequiredLevel) is { } otherLevel)
-        {
-            _node.Host.Refused(otherLevel);
-            return;
-        }
-
-        // With the next tick: FORGET waits until every leader has reported this epoch.
-        _reportedAt = long.MinValue / 2;
-        bool isRaised = content.Level > _content.Level;
-        _content = content;
-        _node.Members.Follow(content.Map);
-        _node.Members.Settled.Review(content);
-        _node.ShowClocks(content);
-        _contact.Tell(new TopologyChanged(content));
-        PublishPeers();
-        Publish();
-        if (isRaised) OnRaised();
-    }
-
     private readonly PlacementSweep _sweep;
     private readonly List<PendingEdit> _edits = [];
     private bool _proposing;
     private long _sweptAt;
-
-    private void Sweep(long now)
-    {
-        _sweptAt = now;
-        if (_proposing) return;
-        var swept = _sweep.Next(_content, _node.Members, now, _node.Clocks.Hybrid.Now);
-        if ((AgreeOnSlotLimits(swept ?? _content, now) ?? swept) is not { } next) return;
-        LogChanges(next);
-        Record(next with { Epoch = _content.Epoch + 1 }, []);
-    }
-
-    private void Record(TopologyContent content, List<PendingEdit> edits)
-    {
-        if (_proposing || _node.MetaShard is not { } meta) return;
-        _proposing = true;
-        meta.Tell(new ProposeTopology(_recordLsn, content.Encode(), (content, edits)), Self);
-    }
-
-    private void OnProposed(TopologyProposed message)
-    {
-        _proposing = false;
-        var (content, edits) = ((TopologyContent, List<PendingEdit>))message.Tag;
-        bool committed = message.Outcome == TopologyProposal.Committed;
-        if (committed)
-        {
-            if (message.Lsn > _recordLsn) (_recordLsn, _recordIsOutdated) = (message.Lsn, false);
-            Adopt(content);
-            PushToOthers();
-        }
-
-        foreach (var edit in edits) edit.Done(committed ? "" : MetaMoved);
-        NextRecord();
-    }
-
     private readonly IActorRef _self = Context.Self;
     private readonly ShardDirectory? _directory;
     private readonly NodePeers _peers;
@@ -153,22 +80,8 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     private int _storedLevel;
 
     private int _storedNodes;
-
-    private void OnStored(TopologyStored message)
-    {
-        _storedNodes = message.Nodes;
-        Publish();
-        if (message.RequiredLevel <= _storedLevel) return;
-        _storedLevel = message.RequiredLevel;
-        // Report immediately, because the raise waits for the last node.
-        _reportedAt = long.MinValue / 2;
-        SendReport(_clock.Now);
-        ContinueRaise();
-    }
-
     private readonly RetiredShards _retired;
     private readonly AdminRequests _requests;
-
     private ChildCopies? _copies;
 
     public TopologyActor(NodeContext node, TopologyContent content, NodePeers peers, IActorRef gate, IActorRef contact)
@@ -193,6 +106,8 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private NodeEntry? MetaLeader => _node.Members[ShardId.Meta].Leader is { } leader ? _content.Find(leader) : null;
 
     public static Props Props(NodeContext node, TopologyContent content, NodePeers peers, IActorRef gate, IActorRef contact) =>
         Akka.Actor.Props.Create(() => new TopologyActor(node, content, peers, gate, contact));
@@ -241,6 +156,89 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         AkkaCluster.Get(Context.System).Unsubscribe(Self);
         _requests.Stop();
         _directory?.LeadershipBegan -= OnLeadershipBegan;
+    }
+
+    private void OnRecord(TopologyRecordCommitted message)
+    {
+        _recordLsn = message.Lsn;
+        try
+        {
+            var content = TopologyContent.Decode(message.Payload);
+            _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
+            Adopt(content);
+        }
+        catch (WireFormatException damaged)
+        {
+            _log.Error("the topology record at LSN {Lsn} is damaged or from a newer build; keeping the current topology: {Cause}",
+                message.Lsn, damaged.Message);
+        }
+    }
+
+    private void Adopt(TopologyContent content)
+    {
+        if (!content.IsNewerThan(_content)) return;
+        if (_node.Contact.Levels.Refusal("this node", content.RequiredLevel) is { } otherLevel)
+        {
+            _node.Host.Refused(otherLevel);
+            return;
+        }
+
+        // With the next tick: FORGET waits until every leader has reported this epoch.
+        _reportedAt = long.MinValue / 2;
+        bool isRaised = content.Level > _content.Level;
+        _content = content;
+        _node.Members.Follow(content.Map);
+        _node.Members.Settled.Review(content);
+        _node.ShowClocks(content);
+        _contact.Tell(new TopologyChanged(content));
+        PublishPeers();
+        Publish();
+        if (isRaised) OnRaised();
+    }
+
+    private void Sweep(long now)
+    {
+        _sweptAt = now;
+        if (_proposing) return;
+        var swept = _sweep.Next(_content, _node.Members, now, _node.Clocks.Hybrid.Now);
+        if ((AgreeOnSlotLimits(swept ?? _content, now) ?? swept) is not { } next) return;
+        LogChanges(next);
+        Record(next with { Epoch = _content.Epoch + 1 }, []);
+    }
+
+    private void Record(TopologyContent content, List<PendingEdit> edits)
+    {
+        if (_proposing || _node.MetaShard is not { } meta) return;
+        _proposing = true;
+        meta.Tell(new ProposeTopology(_recordLsn, content.Encode(), (content, edits)), Self);
+    }
+
+    private void OnProposed(TopologyProposed message)
+    {
+        _proposing = false;
+        var (content, edits) = ((TopologyContent, List<PendingEdit>))message.Tag;
+        bool committed = message.Outcome == TopologyProposal.Committed;
+        if (committed)
+        {
+            if (message.Lsn > _recordLsn) (_recordLsn, _recordIsOutdated) = (message.Lsn, false);
+            Adopt(content);
+            PushToOthers();
+        }
+
+        foreach (var edit in edits) edit.Done(committed ? "" : MetaMoved);
+        NextRecord();
+    }
+
+    private void OnStored(TopologyStored message)
+    {
+        _storedNodes = message.Nodes;
+        Publish();
+        if (message.RequiredLevel <= _storedLevel) return;
+        _storedLevel = message.RequiredLevel;
+        // Report immediately, because the raise waits for the last node.
+        _reportedAt = long.MinValue / 2;
+        SendReport(_clock.Now);
+        ContinueRaise();
     }
 
     private void OnTick()
@@ -539,8 +537,6 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         foreach (var node in _content.Nodes) levels.Add(LevelsOf(node.Id)?.Range);
         return levels.MoveToImmutable();
     }
-
-    private NodeEntry? MetaLeader => _node.Members[ShardId.Meta].Leader is { } leader ? _content.Find(leader) : null;
 
     /// <summary>Nobody waits for the replies. The orders are repeated until the topology shows their effect.</summary>
     private void DropRetiredShards(long now)

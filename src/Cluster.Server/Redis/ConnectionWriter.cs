@@ -4,9 +4,7 @@ using System.Text;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.PubSub;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.PubSub;
-using Cluster.Server.Redis.Sentinels;
 using Cluster.Shards.Execution.Sessions;
 
 namespace Cluster.Server.Redis;

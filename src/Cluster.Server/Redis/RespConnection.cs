@@ -1,13 +1,11 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Text;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.PubSub;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
-using Cluster.Shards.Execution.Sessions;
 
 namespace Cluster.Server.Redis;
 
@@ -54,6 +52,97 @@ internal sealed class RespConnection
     private bool _avoidsLoop;
 
     private volatile bool _dropsInput;
+    private PushQueue? _pushes;
+    private long _roundsBegun;
+    private volatile bool _hasEnded;
+    private volatile bool _isPaused;
+    private long _ticksAboveSoftLimit;
+
+    /// <summary>The reader waits for the rest of a command, or for a password.</summary>
+    private volatile bool _isInputDue;
+
+    private volatile bool _waitsForTurn;
+    private string? _evictedBecause;
+    private int _reads;
+    private int _readsAtTick;
+    private int _flushesAtTick;
+    private long _stalledTicks;
+    private int _readsAtIdleTick;
+    private long _idleTicks;
+    private long _readAt = Environment.TickCount64;
+
+    public RespConnection(RespServices services, ClientSession session, IDuplexPipe transport, WorkLoop? loop = null)
+    {
+        (_services, Session, _input) = (services, session, transport.Input);
+        _commands = new CommandRouter(services, session);
+        _lane = new ConnectionLane(services.Guard, loop);
+        _ring = new RoundRing(_lane);
+        Writer = new ConnectionWriter(this, services, _ring, _lane, transport.Output);
+    }
+
+    public ClientSession Session { get; }
+
+    public ConnectionWriter Writer { get; }
+
+    /// <summary>A command is not answered yet, and not because the client is slow to read. Any thread.</summary>
+    public bool OwesReply => !_ring.IsEmpty && !Sink.IsFlushing;
+
+    /// <summary>Any thread.</summary>
+    public PushQueue Pushes =>
+        Volatile.Read(ref _pushes) ?? Interlocked.CompareExchange(ref _pushes, new PushQueue(this, _lane, _services), null) ?? _pushes;
+
+    /// <summary>Null until something is pushed. Any thread.</summary>
+    public PushQueue? OpenedPushes => Volatile.Read(ref _pushes);
+
+    /// <summary>The submitted rounds, and the one that the reader is filling.</summary>
+    public long RoundsBegun => Volatile.Read(ref _roundsBegun);
+
+    /// <summary>Null before the first command about subscriptions.</summary>
+    public Subscriber? Subscriber { get; private set; }
+
+    public bool IsSubscribed => Subscriber is { HasAny: true };
+
+    public bool HasEnded => _hasEnded;
+
+    /// <summary>The next command waits for the end of a pause.</summary>
+    public bool IsPaused => _isPaused;
+
+    /// <inheritdoc cref="ClientWaits.Blocked"/>
+    public BlockedCall? Blocked => _commands.Waits.Blocked;
+
+    /// <summary>It waits in a blocking command, or for the end of a pause. Any thread.</summary>
+    public bool IsBlocked => IsPaused || Blocked is { IsWaiting: true };
+
+    /// <summary>The reader can take no more, so it would miss a close, and the command would take an element for nobody.</summary>
+    public bool WaitsUnwatched => Blocked is { IsWaiting: true } && _received.Length >= ReadAheadBytesMax;
+
+    public string? EvictedBecause => Volatile.Read(ref _evictedBecause);
+
+    /// <summary>Replies were dropped or the client is gone, so nothing is left to deliver.</summary>
+    public bool IsAbandoned => Sink.IsClosed;
+
+    /// <summary>The rest of its command is not read for lack of memory.</summary>
+    public bool WaitsForTurn => _waitsForTurn;
+
+    public bool HasUnreadOutput => Sink.IsFlushing;
+
+    public bool HasTurn => _turn is not null && !_waitsForTurn;
+
+    public long HeldBytes => _lane.HeldBytes;
+
+    private ReplySink Sink => Writer.Sink;
+
+    /// <summary>No round begins while those in the ring hold this much.</summary>
+    private static long RingBytesMax => MemoryBudget.Scale(64L << 20);
+
+    /// <summary>
+    /// Many clients send a whole pipeline before they read a reply. While one does not read, this much of its input is buffered.
+    /// Otherwise each side would wait for the other.
+    /// </summary>
+    private long ReadAheadBytesMax => Math.Min(RespLimits.CommandBytesMax, _services.Guard.Budget.Plan.CommandBytesMax);
+
+    /// <summary>The flush that was waiting at the last tick still waits.</summary>
+    private bool IsOutputStalled => Sink.IsFlushing && Sink.Flushes == Volatile.Read(ref _flushesAtTick);
 
     /// <summary>Any thread. Ends the connection without a message. Replies that are still owed are dropped.</summary>
     public void Close()
@@ -63,6 +152,129 @@ internal sealed class RespConnection
         Sink.Close();
         CancelRead();
         _roomAvailable.Set();
+    }
+
+    /// <summary>
+    /// Runs to the end of the input. Commands of a client that has closed its side, or is gone, are still executed up to a blocking one.
+    /// </summary>
+    /// <param name="stopping">The node stops: what was submitted is still answered.</param>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).BeginStopping(), this);
+        _services.Guard.Add(this);
+        var lease = _services.SpareSessions.Take();
+        (Session.Repeatable, Session.Connection) = (lease.Session, this);
+        var writing = Writer.RunAsync();
+        try
+        {
+            await ReadAsync(stopping).ConfigureAwait(false);
+        }
+        finally
+        {
+            _commands.Waits.EndWaits(WaitEnd.ClientGone);
+            _received.Release();
+            _services.Guard.Turns.End(ref _turn);
+            _lane.Charge(-_inputBytes);
+            Writer.EndInput();
+            await AsyncSignal.AfterAsync(writing).ConfigureAwait(false);
+            await writing.ConfigureAwait(false); // I2
+            EndPushes();
+            _services.Guard.Remove(this);
+        }
+
+        if (Writer.Failure is not null) throw new InvalidOperationException("a reply could not be written", Writer.Failure);
+        if (!Writer.HasLooseEnds && Session.HasNeverTracked) _services.SpareSessions.Return(lease);
+    }
+
+    public void CancelRead()
+    {
+        _input.CancelPendingRead();
+        WakeReader();
+    }
+
+    public void WakeReaderForRoom()
+    {
+        if (Interlocked.Exchange(ref _readsAhead, 0) == 1) CancelRead();
+        _roomAvailable.Set();
+    }
+
+    public Subscriber SubscriberAt(Broker broker) => Subscriber ??= new Subscriber(broker, Session, _lane, _services);
+
+    /// <summary>Counts memory that the node holds for this client. Any thread.</summary>
+    public void Charge(long bytes) => _lane.Charge(bytes);
+
+    /// <summary>Any thread. Closes the connection without a last reply, which could fall into the middle of a push.</summary>
+    public void Drop(string reason)
+    {
+        Close();
+        Evict(reason);
+    }
+
+    /// <summary>Stops all that causes pushes. No late command may be in flight.</summary>
+    public void StopPushes()
+    {
+        Subscriber?.RemoveAll();
+        TrackingCommands.Stop(_services, Session);
+        if (Session.IsMonitor) _services.Monitors.Remove(Pushes);
+        Session.IsMonitor = false;
+    }
+
+    /// <summary>Any thread.</summary>
+    public void WakeReader() => _roomAvailable.Set();
+
+    /// <summary>Once per tick. A client that reads its replies as they come is never above a limit.</summary>
+    public bool ExceedsOutputLimit(ClientLimits limits)
+    {
+        var limit = IsSubscribed ? limits.SoftPushLimit : limits.ReplyBuffer;
+        long bytes = !Sink.IsFlushing ? 0 : IsSubscribed ? Pushes.Bytes : HeldBytes - _inputBytes;
+        _ticksAboveSoftLimit = limit.SoftBytes > 0 && bytes >= limit.SoftBytes ? _ticksAboveSoftLimit + 1 : 0;
+        return (limit.HardBytes > 0 && bytes >= limit.HardBytes) || (_ticksAboveSoftLimit - 1) * ClientGuard.TickInterval >= limit.SoftTime;
+    }
+
+    /// <summary>Once per tick. Returns for how many ticks the node has waited for this client without progress.</summary>
+    public long CountStall()
+    {
+        int reads = Volatile.Read(ref _reads), flushes = Sink.Flushes;
+        bool isStalled = (_isInputDue || Sink.IsFlushing) && reads == _readsAtTick && flushes == _flushesAtTick;
+        _readsAtTick = reads;
+        Volatile.Write(ref _flushesAtTick, flushes);
+        if (Sink.IsFlushing) _roomAvailable.Set(); // the reader may read ahead now
+        WakeForPassingPushes();
+        if (EvictedBecause is not null && isStalled) Close();
+        return _stalledTicks = isStalled ? _stalledTicks + 1 : 0;
+    }
+
+    /// <summary>Once per tick. Returns for how many ticks the client has sent nothing and waited for nothing.</summary>
+    public long CountIdle()
+    {
+        int reads = Volatile.Read(ref _reads);
+        bool isIdle = reads == _readsAtIdleTick && _ring.IsEmpty && !Sink.IsFlushing;
+        isIdle &= !IsSubscribed && !Session.IsMonitor && !_isPaused;
+        _readsAtIdleTick = reads;
+        return _idleTicks = isIdle ? _idleTicks + 1 : 0;
+    }
+
+    /// <summary>Any thread. A client that is owed no reply gets the reason. Otherwise its replies are dropped.</summary>
+    public void Evict(string reason)
+    {
+        if (Interlocked.CompareExchange(ref _evictedBecause, reason, null) is not null) return;
+        _services.Metrics.ClientEvicted();
+        if (Sink.IsFlushing || !_ring.IsEmpty) Close();
+        else CancelRead();
+    }
+
+    public ConnectionUsage Usage()
+    {
+        var open = _commands.Transaction is { IsOpen: true } transaction ? transaction : null;
+        return new ConnectionUsage(
+            IdleSeconds: (Environment.TickCount64 - _readAt) / 1000,
+            Queued: open?.Count ?? -1,
+            QueuedBytes: open?.HeldBytes ?? 0,
+            InputBytes: Math.Max(0, _received.Length),
+            InputCapacity: _received.Capacity,
+            ArgumentBytes: _parser.HeldBytes,
+            Rounds: Math.Max(0, _ring.Tail - _ring.Head),
+            RoundBytes: Math.Max(0, _lane.HeldBytes - _inputBytes));
     }
 
     /// <summary>Parses one round and submits it; false if not even one command was complete.</summary>
@@ -132,10 +344,6 @@ internal sealed class RespConnection
         return true;
     }
 
-    private PushQueue? _pushes;
-    private long _roundsBegun;
-    private volatile bool _hasEnded;
-
     private void EndPushes()
     {
         _hasEnded = true;
@@ -143,88 +351,10 @@ internal sealed class RespConnection
         Pushes.Close();
     }
 
-    private volatile bool _isPaused;
-    private long _ticksAboveSoftLimit;
-
     private void BeginStopping()
     {
         if (_commands.Waits.EndWaits(WaitEnd.NodeStops)) _dropsInput = true;
         CancelRead();
-    }
-
-    /// <summary>The reader waits for the rest of a command, or for a password.</summary>
-    private volatile bool _isInputDue;
-
-    private volatile bool _waitsForTurn;
-    private string? _evictedBecause;
-    private int _reads;
-    private int _readsAtTick;
-    private int _flushesAtTick;
-    private long _stalledTicks;
-    private int _readsAtIdleTick;
-    private long _idleTicks;
-    private long _readAt = Environment.TickCount64;
-
-    public RespConnection(RespServices services, ClientSession session, IDuplexPipe transport, WorkLoop? loop = null)
-    {
-        (_services, Session, _input) = (services, session, transport.Input);
-        _commands = new CommandRouter(services, session);
-        _lane = new ConnectionLane(services.Guard, loop);
-        _ring = new RoundRing(_lane);
-        Writer = new ConnectionWriter(this, services, _ring, _lane, transport.Output);
-    }
-
-    public ClientSession Session { get; }
-
-    public ConnectionWriter Writer { get; }
-
-    private ReplySink Sink => Writer.Sink;
-
-    /// <summary>No round begins while those in the ring hold this much.</summary>
-    private static long RingBytesMax => MemoryBudget.Scale(64L << 20);
-
-    /// <summary>
-    /// Many clients send a whole pipeline before they read a reply. While one does not read, this much of its input is buffered.
-    /// Otherwise each side would wait for the other.
-    /// </summary>
-    private long ReadAheadBytesMax => Math.Min(RespLimits.CommandBytesMax, _services.Guard.Budget.Plan.CommandBytesMax);
-
-    /// <summary>
-    /// Runs to the end of the input. Commands of a client that has closed its side, or is gone, are still executed up to a blocking one.
-    /// </summary>
-    /// <param name="stopping">The node stops: what was submitted is still answered.</param>
-    public async Task RunAsync(CancellationToken stopping)
-    {
-        using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).BeginStopping(), this);
-        _services.Guard.Add(this);
-        var lease = _services.SpareSessions.Take();
-        (Session.Repeatable, Session.Connection) = (lease.Session, this);
-        var writing = Writer.RunAsync();
-        try
-        {
-            await ReadAsync(stopping).ConfigureAwait(false);
-        }
-        finally
-        {
-            _commands.Waits.EndWaits(WaitEnd.ClientGone);
-            _received.Release();
-            _services.Guard.Turns.End(ref _turn);
-            _lane.Charge(-_inputBytes);
-            Writer.EndInput();
-            await AsyncSignal.AfterAsync(writing).ConfigureAwait(false);
-            await writing.ConfigureAwait(false); // I2
-            EndPushes();
-            _services.Guard.Remove(this);
-        }
-
-        if (Writer.Failure is not null) throw new InvalidOperationException("a reply could not be written", Writer.Failure);
-        if (!Writer.HasLooseEnds && Session.HasNeverTracked) _services.SpareSessions.Return(lease);
-    }
-
-    public void CancelRead()
-    {
-        _input.CancelPendingRead();
-        WakeReader();
     }
 
     private async Task ReadAsync(CancellationToken stopping)
@@ -346,147 +476,13 @@ internal sealed class RespConnection
         return false;
     }
 
-    /// <summary>A command is not answered yet, and not because the client is slow to read. Any thread.</summary>
-    public bool OwesReply => !_ring.IsEmpty && !Sink.IsFlushing;
-
-    public void WakeReaderForRoom()
-    {
-        if (Interlocked.Exchange(ref _readsAhead, 0) == 1) CancelRead();
-        _roomAvailable.Set();
-    }
-
-    /// <summary>Any thread.</summary>
-    public PushQueue Pushes =>
-        Volatile.Read(ref _pushes) ?? Interlocked.CompareExchange(ref _pushes, new PushQueue(this, _lane, _services), null) ?? _pushes;
-
-    /// <summary>Null until something is pushed. Any thread.</summary>
-    public PushQueue? OpenedPushes => Volatile.Read(ref _pushes);
-
-    /// <summary>The submitted rounds, and the one that the reader is filling.</summary>
-    public long RoundsBegun => Volatile.Read(ref _roundsBegun);
-
-    /// <summary>Null before the first command about subscriptions.</summary>
-    public Subscriber? Subscriber { get; private set; }
-
-    public bool IsSubscribed => Subscriber is { HasAny: true };
-
-    public bool HasEnded => _hasEnded;
-
-    public Subscriber SubscriberAt(Broker broker) => Subscriber ??= new Subscriber(broker, Session, _lane, _services);
-
-    /// <summary>Counts memory that the node holds for this client. Any thread.</summary>
-    public void Charge(long bytes) => _lane.Charge(bytes);
-
-    /// <summary>Any thread. Closes the connection without a last reply, which could fall into the middle of a push.</summary>
-    public void Drop(string reason)
-    {
-        Close();
-        Evict(reason);
-    }
-
-    /// <summary>Stops all that causes pushes. No late command may be in flight.</summary>
-    public void StopPushes()
-    {
-        Subscriber?.RemoveAll();
-        TrackingCommands.Stop(_services, Session);
-        if (Session.IsMonitor) _services.Monitors.Remove(Pushes);
-        Session.IsMonitor = false;
-    }
-
     /// <summary>Once per tick. Nothing else wakes the writer for a push that came just before its command began to wait.</summary>
     private void WakeForPassingPushes()
     {
         if (IsBlocked && OpenedPushes is { Bytes: > 0 }) _lane.Completed.Set();
     }
 
-    /// <summary>The next command waits for the end of a pause.</summary>
-    public bool IsPaused => _isPaused;
-
-    /// <summary>Any thread.</summary>
-    public void WakeReader() => _roomAvailable.Set();
-
-    /// <summary>Once per tick. A client that reads its replies as they come is never above a limit.</summary>
-    public bool ExceedsOutputLimit(ClientLimits limits)
-    {
-        var limit = IsSubscribed ? limits.SoftPushLimit : limits.ReplyBuffer;
-        long bytes = !Sink.IsFlushing ? 0 : IsSubscribed ? Pushes.Bytes : HeldBytes - _inputBytes;
-        _ticksAboveSoftLimit = limit.SoftBytes > 0 && bytes >= limit.SoftBytes ? _ticksAboveSoftLimit + 1 : 0;
-        return (limit.HardBytes > 0 && bytes >= limit.HardBytes) || (_ticksAboveSoftLimit - 1) * ClientGuard.TickInterval >= limit.SoftTime;
-    }
-
     /// <summary>A client that has not authenticated is not held, so that it still times out.</summary>
     private bool Pauses(CommandArguments arguments) =>
         Session.IsKnown && _services.Pause.Holds(arguments, _commands.Transaction is { IsOpen: true } open ? open : null);
-
-    /// <inheritdoc cref="ClientWaits.Blocked"/>
-    public BlockedCall? Blocked => _commands.Waits.Blocked;
-
-    /// <summary>It waits in a blocking command, or for the end of a pause. Any thread.</summary>
-    public bool IsBlocked => IsPaused || Blocked is { IsWaiting: true };
-
-    /// <summary>The reader can take no more, so it would miss a close, and the command would take an element for nobody.</summary>
-    public bool WaitsUnwatched => Blocked is { IsWaiting: true } && _received.Length >= ReadAheadBytesMax;
-
-    public string? EvictedBecause => Volatile.Read(ref _evictedBecause);
-
-    /// <summary>Replies were dropped or the client is gone, so nothing is left to deliver.</summary>
-    public bool IsAbandoned => Sink.IsClosed;
-
-    /// <summary>The rest of its command is not read for lack of memory.</summary>
-    public bool WaitsForTurn => _waitsForTurn;
-
-    public bool HasUnreadOutput => Sink.IsFlushing;
-
-    public bool HasTurn => _turn is not null && !_waitsForTurn;
-
-    public long HeldBytes => _lane.HeldBytes;
-
-    /// <summary>The flush that was waiting at the last tick still waits.</summary>
-    private bool IsOutputStalled => Sink.IsFlushing && Sink.Flushes == Volatile.Read(ref _flushesAtTick);
-
-    /// <summary>Once per tick. Returns for how many ticks the node has waited for this client without progress.</summary>
-    public long CountStall()
-    {
-        int reads = Volatile.Read(ref _reads), flushes = Sink.Flushes;
-        bool isStalled = (_isInputDue || Sink.IsFlushing) && reads == _readsAtTick && flushes == _flushesAtTick;
-        _readsAtTick = reads;
-        Volatile.Write(ref _flushesAtTick, flushes);
-        if (Sink.IsFlushing) _roomAvailable.Set(); // the reader may read ahead now
-        WakeForPassingPushes();
-        if (EvictedBecause is not null && isStalled) Close();
-        return _stalledTicks = isStalled ? _stalledTicks + 1 : 0;
-    }
-
-    /// <summary>Once per tick. Returns for how many ticks the client has sent nothing and waited for nothing.</summary>
-    public long CountIdle()
-    {
-        int reads = Volatile.Read(ref _reads);
-        bool isIdle = reads == _readsAtIdleTick && _ring.IsEmpty && !Sink.IsFlushing;
-        isIdle &= !IsSubscribed && !Session.IsMonitor && !_isPaused;
-        _readsAtIdleTick = reads;
-        return _idleTicks = isIdle ? _idleTicks + 1 : 0;
-    }
-
-    /// <summary>Any thread. A client that is owed no reply gets the reason. Otherwise its replies are dropped.</summary>
-    public void Evict(string reason)
-    {
-        if (Interlocked.CompareExchange(ref _evictedBecause, reason, null) is not null) return;
-        _services.Metrics.ClientEvicted();
-        if (Sink.IsFlushing || !_ring.IsEmpty) Close();
-        else CancelRead();
-    }
-
-    public ConnectionUsage Usage()
-    {
-        var open = _commands.Transaction is { IsOpen: true } transaction ? transaction : null;
-        return new ConnectionUsage(
-            IdleSeconds: (Environment.TickCount64 - _readAt) / 1000,
-            Queued: open?.Count ?? -1,
-            QueuedBytes: open?.HeldBytes ?? 0,
-            InputBytes: Math.Max(0, _received.Length),
-            InputCapacity: _received.Capacity,
-            ArgumentBytes: _parser.HeldBytes,
-            Rounds: Math.Max(0, _ring.Tail - _ring.Head),
-            RoundBytes: Math.Max(0, _lane.HeldBytes - _inputBytes));
-    }
 }

@@ -1,18 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
-using System.Globalization;
-using System.Runtime.InteropServices;
-using System.Text;
-using System.Text.Unicode;
 using Cluster.Commands.Keys;
-using Cluster.Commands.Requests;
-using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Host.Status;
-using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches;
 

@@ -1,18 +1,8 @@
 using System.Buffers;
-using System.Buffers.Binary;
-using System.Collections.Concurrent;
-using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.Unicode;
-using Cluster.Commands.Keys;
-using Cluster.Commands.Requests;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Host.Status;
-using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Shards;
 
@@ -88,6 +78,37 @@ public sealed class CommandBatch
     internal ClientLabel Client { get; set; }
 
     public ref readonly Command this[int index] => ref Arguments[index];
+
+    /// <summary>Bytes of all replies so far.</summary>
+    public int ReplyLength => Replies.Bytes.Length;
+
+    public ReplyAllowance Allowance { get; set; }
+
+    public bool HasDeferred => IsDeferred(Count - 1);
+
+    /// <summary>Of the queue that it was submitted to.</summary>
+    internal ShardRouter? Router { get; set; }
+
+    /// <summary>Whether the shard defers all later batches of the same chain. Valid once the batch is complete.</summary>
+    public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
+
+    /// <summary>The session of the connection that it comes from; without one its writes cannot be repeated.</summary>
+    public ConnectionSession? Session { get => Attempt.Session; set => Attempt.Session = value; }
+
+    /// <summary>The batch's session and sequence; absent without writes or a session.</summary>
+    public SessionStamp Stamp { get => Attempt.Stamp; internal set => Attempt.Stamp = value; }
+
+    public bool HasStamp => Stamp.IsPresent;
+
+    /// <summary>
+    /// The client chose the session and sequence (CLUSTER SESSION). Every such sequence leaves a record, and may be retried at any time,
+    /// even after its reply.
+    /// </summary>
+    public bool IsExplicit => Attempt.IsExplicit;
+
+    public int EncodedCommandsBytes => Codec.CommandsBytes;
+
+    public int EncodedRepliesBytes => Codec.RepliesBytes;
 
     public static CommandBatch Rent()
     {
@@ -172,9 +193,6 @@ public sealed class CommandBatch
     /// <summary>The bytes of a bulk, valid until the replies change.</summary>
     public ReadOnlyMemory<byte> BulkMemory(int index) => Replies.Bytes.Memory.Slice(Replies[index].Offset, Replies[index].Length);
 
-    /// <summary>Bytes of all replies so far.</summary>
-    public int ReplyLength => Replies.Bytes.Length;
-
     public bool IsAnswered(int index) => Replies[index].Kind != ReplyKind.None;
 
     public void SetOk(int index) => Replies[index] = new Reply { Kind = ReplyKind.Ok };
@@ -234,40 +252,11 @@ public sealed class CommandBatch
     /// <summary>Clears all replies, after they are written or before a new evaluation.</summary>
     public void ClearReplies() => Replies.Clear();
 
-    public ReplyAllowance Allowance { get; set; }
-
-    public bool HasDeferred => IsDeferred(Count - 1);
-
-    /// <summary>Of the queue that it was submitted to.</summary>
-    internal ShardRouter? Router { get; set; }
-
-    /// <summary>Whether the shard defers all later batches of the same chain. Valid once the batch is complete.</summary>
-    public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
-
     public bool IsDeferred(int index) => Replies[index].Kind == ReplyKind.Deferred;
 
     public void DeferFrom(int index)
     {
         for (int i = index; i < Count; i++) Replies[i] = new Reply { Kind = ReplyKind.Deferred, Integer = ResumedReads.MarkIn(this, i) };
-    }
-
-    /// <summary>
-    /// On the client's node. A connection keeps the order of its batches, and resubmits moved commands like other deferred ones. For any
-    /// other owner they are rerouted here, and then it returns true.
-    /// </summary>
-    private bool TryReroute()
-    {
-        int first = 0;
-        while (!IsDeferred(first)) first++;
-        Router!.NoteSealed(Shard);
-        if (Allowance.IsPresent || Owner is CombinedBatch)
-        {
-            DeferFrom(first);
-            return false;
-        }
-
-        new Rerouting(Router, this).Begin(first);
-        return true;
     }
 
     public void RefuseDeferred(ReadOnlySpan<byte> error)
@@ -325,20 +314,6 @@ public sealed class CommandBatch
         standIn.Release();
     }
 
-    /// <summary>The session of the connection that it comes from; without one its writes cannot be repeated.</summary>
-    public ConnectionSession? Session { get => Attempt.Session; set => Attempt.Session = value; }
-
-    /// <summary>The batch's session and sequence; absent without writes or a session.</summary>
-    public SessionStamp Stamp { get => Attempt.Stamp; internal set => Attempt.Stamp = value; }
-
-    public bool HasStamp => Stamp.IsPresent;
-
-    /// <summary>
-    /// The client chose the session and sequence (CLUSTER SESSION). Every such sequence leaves a record, and may be retried at any time,
-    /// even after its reply.
-    /// </summary>
-    public bool IsExplicit => Attempt.IsExplicit;
-
     /// <summary>
     /// Stamps the batch with the client's session and sequence. The client may have sent it before, so even a shard that never accepts it
     /// cannot give a definite error.
@@ -352,10 +327,6 @@ public sealed class CommandBatch
 
     /// <inheritdoc cref="BatchAttempt.RejectReorderedReads"/>
     public void RejectReorderedReads() => Attempt.RejectReorderedReads();
-
-    public int EncodedCommandsBytes => Codec.CommandsBytes;
-
-    public int EncodedRepliesBytes => Codec.RepliesBytes;
 
     /// <summary>Writes exactly <see cref="EncodedCommandsBytes"/>. Safe while the batch is at a shard (B1).</summary>
     public void WriteCommands(Span<byte> to) => Codec.WriteCommands(to);
@@ -373,6 +344,25 @@ public sealed class CommandBatch
     /// Takes the replies of the same batch from another node. Throws <see cref="CommandFormatException"/> and leaves no reply then.
     /// </summary>
     public void ReadReplies(ReadOnlySpan<byte> from) => Codec.ReadReplies(from);
+
+    /// <summary>
+    /// On the client's node. A connection keeps the order of its batches, and resubmits moved commands like other deferred ones. For any
+    /// other owner they are rerouted here, and then it returns true.
+    /// </summary>
+    private bool TryReroute()
+    {
+        int first = 0;
+        while (!IsDeferred(first)) first++;
+        Router!.NoteSealed(Shard);
+        if (Allowance.IsPresent || Owner is CombinedBatch)
+        {
+            DeferFrom(first);
+            return false;
+        }
+
+        new Rerouting(Router, this).Begin(first);
+        return true;
+    }
 
     private void Reset()
     {

@@ -35,7 +35,6 @@ internal sealed class BatchAppender
     private readonly WritePolicy _defaultPolicy;
     private readonly MemoryGate _gate;
     private readonly StagedKeys _staged;
-
     private readonly SessionRecords _sessions;
     private readonly CommandRuns _runs;
     private readonly TransactionWatches _watches;
@@ -106,10 +105,12 @@ internal sealed class BatchAppender
 
     public bool IsTurnSpent => TurnSteps > StepsMax;
 
-    private PagedStrings Paged => new(_store, isNewest: true, _fetched);
-
     /// <summary>Cluster time, read when a client's command first needs it. So all its keys expire at one time. 0 resets it.</summary>
     public long CommandTime { get => field == 0 ? field = _clock.Now : field; private set; }
+
+    public WatchedKeys Watched => _watched;
+
+    private PagedStrings Paged => new(_store, isNewest: true, _fetched);
 
     /// <param name="held">Where an earlier evaluation has stopped. Of its fetched values, only those that are current are used.</param>
     /// <param name="finished">The result of the next command, if a worker has run it.</param>
@@ -182,6 +183,99 @@ internal sealed class BatchAppender
 
     /// <summary>For the command that is being evaluated. The caller closes the staged keys.</summary>
     public void OpenStaged(CommandBatch batch) => Stager.Open(KeyView.Newest, batch, CommandTime, _fetched);
+
+    /// <summary>
+    /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
+    /// Returns false with an error if that append is rejected.
+    /// </summary>
+    public bool TryFind(CommandBatch batch, int index, out KeyLookup lookup) =>
+        TryFind(batch, index, _store.Databases.IdOf(batch[index].Database, batch.Key(index)), out lookup);
+
+    /// <summary>Leaves the lookup as that of a missing key. A collection's head on disk interrupts the command.</summary>
+    public bool TryAppendExpired(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name, ref KeyLookup lookup)
+    {
+        var key = _store.Databases.KeyOf(database, name);
+        Span<byte> head = stackalloc byte[PageRange.HeadBytes];
+        OpenStaged(batch);
+        try
+        {
+            if (!_staged.TryReadHead(key, lookup, head)) head = default;
+        }
+        finally
+        {
+            _staged.Close();
+        }
+
+        var result = _store.AppendExpiry(_term, _store.Stamp(_clock), key, head);
+        if (!result.Appended) return Appended(batch, index, result);
+        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
+        Events?.Expired(result.Lsn, key, lookup.Tag);
+        lookup = new KeyLookup(false, result.Lsn, default);
+        return true;
+    }
+
+    /// <summary>Prepares a command of the batch for a worker. No record that changes keys may be pending.</summary>
+    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
+    {
+        Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
+        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
+        keys.Nested.Code = Code;
+        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
+        (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
+        bool pagesStrings = Keyspace.PagesStrings();
+        (keys.Keyspace.PagesStrings, keys.Keyspace.StringPageBits) = (() => pagesStrings, Keyspace.StringPageBits);
+        keys.Accesses.Traffic = _staged.Accesses.Traffic;
+        var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store.KeysVersion, mailbox);
+        command.Stager.Open(KeyView.Frozen, batch, _clock.Now);
+        return command;
+    }
+
+    /// <param name="isRun">The record also holds the writes of earlier commands.</param>
+    public ReplyDependency AppendStaged(CommandBatch batch, int index, CommandStager from, ReplyDependency dependency, bool isRun = false)
+    {
+        var writes = from.Staged.Writes;
+        if (writes.Operations.IsEmpty && !(from.Staged.Events.HasMessage && batch.HasStamp && batch[index].IsWrite))
+        {
+            from.Staged.Accesses.Apply(hasRecord: false);
+            KeepWithoutRecord(batch, from.Staged.Events);
+            return dependency;
+        }
+
+        // A page for the replies must not share a record with the system keys of stored scripts.
+        bool isSystem = writes.Operations is [var first, ..] && SystemKeys.Contains(writes.KeyOf(first));
+        // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
+        bool isWrite = batch[index].IsWrite;
+        var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.CallArguments(index)[0]) : null;
+        var traits = alone is null ? default : from.Staged.Keyspace.MayUseReserve ? CommandTraits.Moves : alone.Traits;
+        if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error)
+        {
+            batch.SetError(index, error);
+            return ReplyDependency.None;
+        }
+
+        // A removal from a collection rewrites pages, so it has to leave room for the merges.
+        bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
+            || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
+        bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
+        var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
+        var result = writes.Operations.IsEmpty
+            ? _store.AppendReply(_term, _store.Stamp(_clock), session)
+            : _store.Appender.AppendKeys(
+                _term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
+        if (isWrite || !result.Appended) Appended(batch, index, result);
+        if (!result.Appended) return ReplyDependency.None;
+        from.Staged.Accesses.Apply(hasRecord: true);
+        if (from == Stager && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();
+        // Other commands have waited for a long one already, so its record does not hold them up further.
+        if (from == Stager && from.HasCalled && writes.Operations.Length > FewOperations)
+            TurnSteps += (long)writes.Operations.Length * StepsPerOperation;
+        // In this order, so that a key which a script has read and then written is invalidated.
+        Events?.Add(result.Lsn, batch.Stamp.Id, from.Staged.Events);
+        NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
+        // S11: under every policy, the reply waits until the delete of an expired key is committed.
+        var seen = from.Staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
+        return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
+    }
 
     private static bool MustWaitForTurn(CommandBatch batch, int index) =>
         batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.IsAnswered(index);
@@ -361,13 +455,6 @@ internal sealed class BatchAppender
         return ReplyDependency.BlindWrite(result.Lsn, _policy);
     }
 
-    /// <summary>
-    /// Looks up the command's key. An expired key is deleted with a record (S11), so that it cannot reappear under another leader's clock.
-    /// Returns false with an error if that append is rejected.
-    /// </summary>
-    public bool TryFind(CommandBatch batch, int index, out KeyLookup lookup) =>
-        TryFind(batch, index, _store.Databases.IdOf(batch[index].Database, batch.Key(index)), out lookup);
-
     private bool TryFind(CommandBatch batch, int index, in KeyHash id, out KeyLookup lookup)
     {
         lookup = _store.Databases.Find(id);
@@ -375,29 +462,6 @@ internal sealed class BatchAppender
         if (lookup.Tag is not (0 or StringHead.Tag) && batch[index].AcceptsAnyType) return true;
         return lookup.ExpiresAt == 0 || !lookup.IsExpired(CommandTime)
             || TryAppendExpired(batch, index, batch[index].Database, batch.Key(index), ref lookup);
-    }
-
-    /// <summary>Leaves the lookup as that of a missing key. A collection's head on disk interrupts the command.</summary>
-    public bool TryAppendExpired(CommandBatch batch, int index, int database, ReadOnlySpan<byte> name, ref KeyLookup lookup)
-    {
-        var key = _store.Databases.KeyOf(database, name);
-        Span<byte> head = stackalloc byte[PageRange.HeadBytes];
-        OpenStaged(batch);
-        try
-        {
-            if (!_staged.TryReadHead(key, lookup, head)) head = default;
-        }
-        finally
-        {
-            _staged.Close();
-        }
-
-        var result = _store.AppendExpiry(_term, _store.Stamp(_clock), key, head);
-        if (!result.Appended) return Appended(batch, index, result);
-        if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
-        Events?.Expired(result.Lsn, key, lookup.Tag);
-        lookup = new KeyLookup(false, result.Lsn, default);
-        return true;
     }
 
     private bool Appended(CommandBatch batch, int index, AppendResult result)
@@ -411,22 +475,6 @@ internal sealed class BatchAppender
         batch.Arguments[index].AppendedLsn = result.Lsn.Value;
         _sessions.NoteRecord(batch, index, result.Lsn);
         return true;
-    }
-
-    /// <summary>Prepares a command of the batch for a worker. No record that changes keys may be pending.</summary>
-    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
-    {
-        Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
-        keys.Nested.Code = Code;
-        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
-        (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
-        bool pagesStrings = Keyspace.PagesStrings();
-        (keys.Keyspace.PagesStrings, keys.Keyspace.StringPageBits) = (() => pagesStrings, Keyspace.StringPageBits);
-        keys.Accesses.Traffic = _staged.Accesses.Traffic;
-        var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store.KeysVersion, mailbox);
-        command.Stager.Open(KeyView.Frozen, batch, _clock.Now);
-        return command;
     }
 
     /// <summary>A try of a blocking command (docs/design/blocking.md).</summary>
@@ -472,53 +520,6 @@ internal sealed class BatchAppender
         }
     }
 
-    /// <param name="isRun">The record also holds the writes of earlier commands.</param>
-    public ReplyDependency AppendStaged(CommandBatch batch, int index, CommandStager from, ReplyDependency dependency, bool isRun = false)
-    {
-        var writes = from.Staged.Writes;
-        if (writes.Operations.IsEmpty && !(from.Staged.Events.HasMessage && batch.HasStamp && batch[index].IsWrite))
-        {
-            from.Staged.Accesses.Apply(hasRecord: false);
-            KeepWithoutRecord(batch, from.Staged.Events);
-            return dependency;
-        }
-
-        // A page for the replies must not share a record with the system keys of stored scripts.
-        bool isSystem = writes.Operations is [var first, ..] && SystemKeys.Contains(writes.KeyOf(first));
-        // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
-        bool isWrite = batch[index].IsWrite;
-        var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.CallArguments(index)[0]) : null;
-        var traits = alone is null ? default : from.Staged.Keyspace.MayUseReserve ? CommandTraits.Moves : alone.Traits;
-        if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error)
-        {
-            batch.SetError(index, error);
-            return ReplyDependency.None;
-        }
-
-        // A removal from a collection rewrites pages, so it has to leave room for the merges.
-        bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
-            || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
-        bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
-        var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
-        var result = writes.Operations.IsEmpty
-            ? _store.AppendReply(_term, _store.Stamp(_clock), session)
-            : _store.Appender.AppendKeys(
-                _term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
-        if (isWrite || !result.Appended) Appended(batch, index, result);
-        if (!result.Appended) return ReplyDependency.None;
-        from.Staged.Accesses.Apply(hasRecord: true);
-        if (from == Stager && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();
-        // Other commands have waited for a long one already, so its record does not hold them up further.
-        if (from == Stager && from.HasCalled && writes.Operations.Length > FewOperations)
-            TurnSteps += (long)writes.Operations.Length * StepsPerOperation;
-        // In this order, so that a key which a script has read and then written is invalidated.
-        Events?.Add(result.Lsn, batch.Stamp.Id, from.Staged.Events);
-        NoteChanges(batch, writes.Bytes, writes.Operations, result.Lsn);
-        // S11: under every policy, the reply waits until the delete of an expired key is committed.
-        var seen = from.Staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
-        return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
-    }
-
     /// <summary>A script has written nothing. Its events wait for the records that it may have read.</summary>
     private void KeepWithoutRecord(CommandBatch batch, StagedEvents events)
     {
@@ -537,6 +538,4 @@ internal sealed class BatchAppender
             else _watched.Changed(_store.HashOf(source.Slice(operation.KeyOffset, operation.KeyLength)), lsn);
         }
     }
-
-    public WatchedKeys Watched => _watched;
 }

@@ -2,11 +2,9 @@ using System.Buffers;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
-using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
@@ -84,9 +82,6 @@ public sealed class ShardStore : IDisposable
         _merge?.Offer(state.CommitLsn);
     }
 
-    /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>
-    public static ShardStore Open(ShardStoreOptions options) => StoreRecovery.Open(options);
-
     public ShardLog Log { get; }
 
     internal RecordAppender Appender { get; }
@@ -132,14 +127,6 @@ public sealed class ShardStore : IDisposable
     /// <summary>The committed keys of each space that ever had one. Any thread.</summary>
     internal ReadOnlySpan<KeyDirectory> Spaces => _state.Directory.Spaces;
 
-    /// <summary>The number of committed keys in one space. Any thread.</summary>
-    internal long CountIn(int space) => _state.Directory.Space(space)?.Count ?? 0;
-
-    /// <summary>
-    /// The key count including pending records; depends on <see cref="LastPendingLsn"/>. Visits every pending operation. Owner only.
-    /// </summary>
-    public long CountWithPending(int space = 0) => _state.Overlay.CountWith(_state.Directory, space);
-
     /// <summary>The newest pending record that changes keys, none if all such records are committed. Owner only.</summary>
     public Lsn LastPendingLsn => _state.Overlay.LastLsn;
 
@@ -176,6 +163,58 @@ public sealed class ShardStore : IDisposable
 
     public ControlRecord? CommittedTopology => _state.Topologies.Committed;
 
+    /// <summary>Whether a committed page has an expiry time.</summary>
+    internal bool HasTimers => _state.Directory.Pages?.ExpiringCount > 0;
+
+    /// <summary>
+    /// Identifies the scan order. Each process hashes with its own secret, so a cursor from another epoch is meaningless and its scan
+    /// restarts. The scan may then return a key twice, but it never misses a key that exists throughout. Any thread.
+    /// </summary>
+    public ulong ScanEpoch => _state.Hash("the order of scans"u8).High;
+
+    /// <summary>
+    /// The committed session table and its pending changes. A leader consults it before appending; only the store changes it.
+    /// </summary>
+    public ShardSessions Sessions => _state.Sessions;
+
+    /// <summary>The commit or flush backlog of a healthy log is near its limit, so writes may soon be rejected. Owner only.</summary>
+    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null };
+
+    /// <summary>The newest clock record in the log, committed or not; null if there is none.</summary>
+    public ClockRecord? LastClock => _state.Clocks.Last is { } last ? ClockRecord.Of(last) : null;
+
+    /// <summary>The offset in µs that makes a timestamp at the end of the log comparable with expiry times.</summary>
+    public long ExpiryOffset => _state.ExpiryOffset;
+
+    /// <summary>The cluster time to which the store was restored, while its keys are read for a copy. Otherwise 0.</summary>
+    internal long RestoredMoment { get; set; }
+
+    /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>
+    public ReplicationSlotHistory ReplicationSlots => _state.Slots;
+
+    /// <summary>Describes the merged prefix of the log; null if nothing has been merged. Any thread.</summary>
+    public ShardManifest? Manifest => _state.Manifest;
+
+    /// <summary>Any thread. The cost is linear in the number of files.</summary>
+    public MergeStatus MergeStatus => _merge?.Status() ?? default;
+
+    /// <summary>Only a new segment lets a merge free the garbage at the end of the log, and space is short or the log rests.</summary>
+    internal bool NeedsNewSegment => !_truncating && Log.Stall is null && _merge?.HasGarbageAtEnd == true;
+
+    /// <summary>The end of the newest damaged segment, if slots retain it.</summary>
+    internal Lsn? RetainedDamage => _merge?.RetainedDamage;
+
+    /// <summary>Recovers or creates the shard. Blocks on the disk, so never call it on a dispatcher.</summary>
+    public static ShardStore Open(ShardStoreOptions options) => StoreRecovery.Open(options);
+
+    /// <summary>The number of committed keys in one space. Any thread.</summary>
+    internal long CountIn(int space) => _state.Directory.Space(space)?.Count ?? 0;
+
+    /// <summary>
+    /// The key count including pending records; depends on <see cref="LastPendingLsn"/>. Visits every pending operation. Owner only.
+    /// </summary>
+    public long CountWithPending(int space = 0) => _state.Overlay.CountWith(_state.Directory, space);
+
     /// <summary>A key's identity inside this store. Any thread.</summary>
     public KeyHash HashOf(ReadOnlySpan<byte> key) => _state.Hash(key);
 
@@ -201,9 +240,6 @@ public sealed class ShardStore : IDisposable
     /// </summary>
     public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
         _state.NextExpired(now, max, ref cursor, found);
-
-    /// <summary>Whether a committed page has an expiry time.</summary>
-    internal bool HasTimers => _state.Directory.Pages?.ExpiringCount > 0;
 
     /// <summary>Adds the committed pages whose time has come, earliest first. Owner only.</summary>
     internal void NextTimers(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found) =>
@@ -244,12 +280,6 @@ public sealed class ShardStore : IDisposable
     public ValueReadOutcome ReadRangeFromDisk(
         ValueLocation location, ReadOnlySpan<byte> key, int offset, Span<byte> part, out int copied, long now = 0, ValuePin? pin = null) =>
         ValueReader.ReadRange(_files, location, key, offset, part, out copied, now, mayBlock: true, pin);
-
-    /// <summary>
-    /// Identifies the scan order. Each process hashes with its own secret, so a cursor from another epoch is meaningless and its scan
-    /// restarts. The scan may then return a key twice, but it never misses a key that exists throughout. Any thread.
-    /// </summary>
-    public ulong ScanEpoch => _state.Hash("the order of scans"u8).High;
 
     /// <summary>
     /// Scans the committed keys in an order that is stable under growth; see <see cref="KeyDirectory.Scan"/>. Read their names with
@@ -381,18 +411,6 @@ public sealed class ShardStore : IDisposable
         _state.Dispose();
     }
 
-    private void ChargeFiles()
-    {
-        var bytes = Log.Segments.Sum(static segment => segment.WrittenBytes) + _state.DataFiles.Current.Sum(static file => file.Info.Bytes);
-        _checksumBytes = bytes / CheckedFile.BytesPerMemoryByte;
-        _keyCharge.Set(_state.Directory.BudgetedBytes + _checksumBytes);
-    }
-
-    /// <summary>
-    /// The committed session table and its pending changes. A leader consults it before appending; only the store changes it.
-    /// </summary>
-    public ShardSessions Sessions => _state.Sessions;
-
     /// <summary>Appends the write of one key; <paramref name="expiresAt"/> in µs since 1970, 0 for never.</summary>
     public AppendResult AppendPut(
         Term term, long timestamp, scoped in SessionWrite session, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt = 0,
@@ -439,15 +457,6 @@ public sealed class ShardStore : IDisposable
     /// </summary>
     public AppendResult AppendPrepared(PreparedRecord prepared, ulong? expectedDigest) => Appender.AppendPrepared(prepared, expectedDigest);
 
-    /// <summary>The commit or flush backlog of a healthy log is near its limit, so writes may soon be rejected. Owner only.</summary>
-    public bool IsCongested => (_state.Overlay.IsNearlyFull || Log.IsNearlyFull) && Log is { Failure: null, Stall: null };
-
-    /// <summary>The newest clock record in the log, committed or not; null if there is none.</summary>
-    public ClockRecord? LastClock => _state.Clocks.Last is { } last ? ClockRecord.Of(last) : null;
-
-    /// <summary>The offset in µs that makes a timestamp at the end of the log comparable with expiry times.</summary>
-    public long ExpiryOffset => _state.ExpiryOffset;
-
     /// <summary>The timestamp of a record that is appended now: the time of day, as of the newest clock record.</summary>
     public long Stamp(HybridClock clock) => clock.Next() - ExpiryOffset;
 
@@ -459,12 +468,6 @@ public sealed class ShardStore : IDisposable
 
     /// <summary>The timestamp is written as given, even if it is below that of the record before.</summary>
     public Lsn AppendClock(Term term, long timestamp, ClockRecord clock) => Appender.AppendClock(term, timestamp, clock);
-
-    /// <summary>The cluster time to which the store was restored, while its keys are read for a copy. Otherwise 0.</summary>
-    internal long RestoredMoment { get; set; }
-
-    /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>
-    public ReplicationSlotHistory ReplicationSlots => _state.Slots;
 
     /// <summary>
     /// Appends slot operations as one record. A new slot retains log immediately; all other operations take effect on commit. Like all
@@ -523,18 +526,6 @@ public sealed class ShardStore : IDisposable
     public bool TryReadCachedPage(in KeyHash hash, ReadOnlySpan<byte> key, IBufferWriter<byte> to) =>
         hash.IsPage && _state.Cache is { } cache && cache.TryReadNewest(_state.NumberInCache, hash, key, _state.CacheGeneration, to);
 
-    private ValueReadOutcome ReadThroughCache(
-        in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation, bool mayBlock, ValuePin? pin)
-    {
-        var cache = value.Length == location.ValueLength(key.Length) ? _state.Cache : null;
-        if (cache?.TryRead(_state.NumberInCache, hash, location, key, value, generation) == true)
-            return ValueReadOutcome.Copied;
-        var outcome = ValueReader.Read(_files, location, key, value, now: 0, mayBlock, pin);
-        if (outcome == ValueReadOutcome.Copied)
-            cache?.Put(_state.NumberInCache, hash, location, key, value, generation);
-        return outcome;
-    }
-
     /// <summary>
     /// Returns about <paramref name="count"/> keys, starting at a scan position. A page that includes pending records depends on
     /// <see cref="LastPendingLsn"/> and visits every pending operation. Owner only; no disk access.
@@ -542,9 +533,6 @@ public sealed class ShardStore : IDisposable
     /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
     public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1, int space = 0) =>
         ScanPage.Take(_state, _files, from, count, withPending, step, space);
-
-    /// <summary>Describes the merged prefix of the log; null if nothing has been merged. Any thread.</summary>
-    public ShardManifest? Manifest => _state.Manifest;
 
     /// <summary>
     /// Retains the records from <paramref name="floor"/> on for replicas, replication slots and the archive (S10). Earlier records may be
@@ -569,15 +557,6 @@ public sealed class ShardStore : IDisposable
         return first;
     }
 
-    /// <summary>Any thread. The cost is linear in the number of files.</summary>
-    public MergeStatus MergeStatus => _merge?.Status() ?? default;
-
-    /// <summary>Only a new segment lets a merge free the garbage at the end of the log, and space is short or the log rests.</summary>
-    internal bool NeedsNewSegment => !_truncating && Log.Stall is null && _merge?.HasGarbageAtEnd == true;
-
-    /// <summary>The end of the newest damaged segment, if slots retain it.</summary>
-    internal Lsn? RetainedDamage => _merge?.RetainedDamage;
-
     /// <summary>
     /// Call it now and then while files are damaged. It hastens the scrub, and the merge that replaces what cannot be mended. Returns true
     /// if that merge waits for the log's next record, which an idle leader must then append. Owner only.
@@ -597,5 +576,24 @@ public sealed class ShardStore : IDisposable
     {
         Invariant.Check(!_truncating, "no snapshot begins during a truncation");
         return new SnapshotStart(_options.Log, Log, _state, options ?? new SnapshotOptions());
+    }
+
+    private void ChargeFiles()
+    {
+        var bytes = Log.Segments.Sum(static segment => segment.WrittenBytes) + _state.DataFiles.Current.Sum(static file => file.Info.Bytes);
+        _checksumBytes = bytes / CheckedFile.BytesPerMemoryByte;
+        _keyCharge.Set(_state.Directory.BudgetedBytes + _checksumBytes);
+    }
+
+    private ValueReadOutcome ReadThroughCache(
+        in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation, bool mayBlock, ValuePin? pin)
+    {
+        var cache = value.Length == location.ValueLength(key.Length) ? _state.Cache : null;
+        if (cache?.TryRead(_state.NumberInCache, hash, location, key, value, generation) == true)
+            return ValueReadOutcome.Copied;
+        var outcome = ValueReader.Read(_files, location, key, value, now: 0, mayBlock, pin);
+        if (outcome == ValueReadOutcome.Copied)
+            cache?.Put(_state.NumberInCache, hash, location, key, value, generation);
+        return outcome;
     }
 }

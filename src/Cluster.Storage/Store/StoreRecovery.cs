@@ -1,23 +1,10 @@
-using System.Buffers;
-using Cluster.Storage.Integrity.Mending;
-using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
-using Cluster.Storage.Keys.Merge;
-using Cluster.Storage.Keys.Operations;
-using Cluster.Storage.Keys.Spaces;
-using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
-using Cluster.Storage.Sessions;
-using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
-using Cluster.Storage.Threading;
-using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Store;
 

@@ -1,15 +1,5 @@
-using System.Collections;
-using System.Collections.Immutable;
-using System.Text;
-using Cluster.Commands.Journals;
-using Cluster.Commands.Placement;
-using Cluster.Commands.Requests;
-using Cluster.Commands.Table;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Server.Redis.PubSub;
-using Cluster.Shards.Batches;
-using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,15 +1,7 @@
-using System.Collections;
-using System.Collections.Immutable;
-using System.Text;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Placement;
-using Cluster.Commands.Requests;
-using Cluster.Commands.Table;
-using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
-using Cluster.Shards.Batches;
-using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -37,42 +29,9 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
 
     // Set while a transaction's commands are collected. Its shard is None before the first key.
     private bool _collecting;
-
     private int _collectedShard;
     private string? _collectedRefusal;
     private User _collectedUser = null!;
-
-    private int FindBatch(int shard, bool read)
-    {
-        if (_collecting)
-        {
-            if (_collectedShard == None)
-            {
-                _collectedShard = shard;
-                _round.NewBatch(shard, readOnly: false, session.Policy);
-            }
-
-            if (shard != _collectedShard) _collectedRefusal ??= CrossShard;
-            return 0;
-        }
-
-        Order.HasWrites |= !read;
-        if (!read) session.Writes(shard);
-        if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
-        if (!read && IsNamed) return NamedBatch(shard);
-        // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
-        bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
-            && ShowsBookmark(shard)
-            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
-        ref int batch = ref _batchOf[Entry(shard, readOnly)];
-        if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
-        batch = _round.NewBatch(shard, readOnly, session.Policy);
-        _round.Batch(batch).Session = session.Repeatable;
-        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Level >= FeatureLevels.PeerRequests;
-        session.HasUsedShards = true;
-        if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
-        return batch;
-    }
 
     private List<int> _keys = [];
     private NamedWrite _named;
@@ -104,8 +63,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     /// <summary>The list that <see cref="KeysOf"/> fills. All parts of the router share it, so that a command allocates none.</summary>
     public List<int> KeyIndexes => _keys;
 
-    private CommandAdmission Admission => new(this);
-
     /// <summary>Null until the connection's first MULTI or WATCH.</summary>
     public ClientTransaction? Transaction { get; set; }
 
@@ -120,6 +77,23 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
 
     /// <summary>The shard that has the whole database, or null.</summary>
     public int? OnlyShard => Map.OnlyShardOf(Database);
+
+    /// <summary>A postponed SLOWLOG RESET keeps the entries from here on, such as those of clients that its transaction woke.</summary>
+    public long SlowLogEnd { get; init; } = long.MaxValue;
+
+    /// <summary>Whether CLUSTER SESSION named the current command.</summary>
+    public bool IsNamed => _named.IsPresent;
+
+    /// <summary>In RESP2 a subscriber cannot tell replies from messages, so it may send only a few commands.</summary>
+    public bool IsInSubscriberMode => session.Protocol == 2 && session.Connection is { IsSubscribed: true };
+
+    private CommandAdmission Admission => new(this);
+
+    /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
+    /// <remarks>The slot map describes only database 0.</remarks>
+    private bool Redirects =>
+        Database == 0 && !session.IsNeverRedirected && (services.Routing == Routing.Redirect || session.IsNamedPerNode)
+        && services.Identity == Identity.Cluster;
 
     public void Begin(ReplyRound round)
     {
@@ -165,18 +139,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         else if (spec is { IsWrite: true }) session.NextWrite = default; // or the write after it would be taken for a retry
     }
 
-    private void Run(CommandSpec spec, CommandSpec named, CommandArguments arguments)
-    {
-        session.Counts[named].Calls++;
-        _round.Statistics.Executes(named, arguments);
-        if (named.IsAudited) services.Audit.Command(session, named, arguments);
-        if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
-        else spec.Handler(this, arguments);
-        Observe(spec, arguments);
-        // A named write is never deferred, so it would pass a deferred read before it.
-        if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
-    }
-
     /// <summary>
     /// Runs the queued commands' handlers into a nested round. Returns the error for EXEC if they need several shards.
     /// <paramref name="shard"/> is -1 if there is no key.
@@ -219,9 +181,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         return _collectedRefusal;
     }
 
-    /// <summary>A postponed SLOWLOG RESET keeps the entries from here on, such as those of clients that its transaction woke.</summary>
-    public long SlowLogEnd { get; init; } = long.MaxValue;
-
     /// <summary>Runs one of <see cref="PostponedCommands"/>. For a router that does nothing else.</summary>
     public void RunPostponed(CommandArguments arguments, ref RespOutput output)
     {
@@ -232,23 +191,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         _round.Writer.WriteAll(ref output);
         _round.ReturnNested();
         EndCachingChoice(null);
-    }
-
-    /// <summary>False if the command is answered with an error.</summary>
-    private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandSpec named, CommandArguments arguments)
-    {
-        if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !Admission.IsOneShardEnough(spec))
-            Fail("ERR Command not allowed inside a transaction"u8);
-        else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
-        else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
-        else
-        {
-            session.Counts[named].Calls++;
-            Local("+QUEUED\r\n"u8);
-            return true;
-        }
-
-        return false;
     }
 
     public void Fail(string error)
@@ -321,17 +263,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     /// </summary>
     public bool KnowsItsPlace(int shard) => Backend!.Directory[shard] is { IsStale: false } cell && Serves(cell);
 
-    /// <summary>
-    /// Whether the local replica has reached the connection's bookmark. It may not have if it was re-created since, or if the leader served
-    /// the wait in its place.
-    /// </summary>
-    private bool ShowsBookmark(int shard) =>
-        session.BookmarkOf(shard) is var lsn
-            && (lsn == 0 || (Backend!.Directory[shard] is var cell && Serves(cell) && cell.CommitLsn >= lsn));
-
-    private static bool Serves(ShardCell cell) =>
-        cell is { HasLocalReplica: true, State: ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading };
-
     /// <summary>Finds the batch for the key's shard. Returns false if the command was redirected.</summary>
     public bool TryBatchFor(ReadOnlySpan<byte> key, bool read, out int batch)
     {
@@ -344,8 +275,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     /// <summary>A queued SELECT that will be refused does not move the commands after it.</summary>
     public int QueuedDatabase(ClientTransaction transaction, int index) =>
         services.PredatesDatabases && session.Database == 0 ? 0 : transaction.DatabaseOf(index);
-
-    private static int Entry(int shard, bool readOnly) => 2 * shard + (readOnly ? 1 : 0);
 
     /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
     public List<int> KeysOf(CommandInfo command, CommandArguments arguments)
@@ -374,9 +303,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         return None;
     }
 
-    /// <summary>Whether CLUSTER SESSION named the current command.</summary>
-    public bool IsNamed => _named.IsPresent;
-
     /// <summary>
     /// Assigns the pending session and sequence, if any, to the current command. Shards order writes by sequence only within a session.
     /// So this write gets its own batch, starts after all earlier replies, and later commands wait for its reply.
@@ -396,30 +322,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     }
 
     public void FailNamed() => Fail("CROSSSLOT nothing was applied: a session write must have keys, all in one shard"u8);
-
-    private void ExecuteNamed(CommandSpec spec, CommandArguments arguments)
-    {
-        BeginNamed();
-        if (KeysOf(spec, arguments) is { Count: > 0 } keys && Keys.AreOfOneShard(keys, arguments)) spec.Handler(this, arguments);
-        else FailNamed();
-        EndNamed();
-    }
-
-    /// <summary>It may be the retry of a write that a retired shard has applied, so it asks that one first.</summary>
-    private int NamedBatch(int shard)
-    {
-        if (_namedBatch != None) return _namedBatch;
-        if (Map[shard].Keys.Owns(_namedKey.Database, _namedKey.Slot)) shard = Map.OldestShardOf(_namedKey.Database, _namedKey.Slot);
-        _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
-        _round.Batch(_namedBatch).NameWrite(_named);
-        return _namedBatch;
-    }
-
-    /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
-    /// <remarks>The slot map describes only database 0.</remarks>
-    private bool Redirects =>
-        Database == 0 && !session.IsNeverRedirected && (services.Routing == Routing.Redirect || session.IsNamedPerNode)
-        && services.Identity == Identity.Cluster;
 
     public bool Leads(int shard) => Backend!.Directory[shard].Leadership.Leader == services.NodeId;
 
@@ -458,12 +360,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         return !transaction.IsOpen || shard == (transaction.FirstShard ??= shard);
     }
 
-    private bool RedirectedQueued(ClientTransaction transaction, ReadOnlySpan<byte> key) =>
-        Redirects && IsOfTransactionShard(transaction, key) && Redirected(key, read: false);
-
-    /// <summary>In RESP2 a subscriber cannot tell replies from messages, so it may send only a few commands.</summary>
-    public bool IsInSubscriberMode => session.Protocol == 2 && session.Connection is { IsSubscribed: true };
-
     /// <summary>Adds a command that runs when its reply is due.</summary>
     public void Late(LateHandler handler, CommandArguments arguments) =>
         _round.Plan.AddLate(handler, new LateCall(arguments, session, services.Sentinel?.Events ?? Backend!.Router.Broker, _collecting));
@@ -475,13 +371,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         Late(handler, arguments);
     }
 
-    /// <summary>Called after a command's handler, before its round is submitted.</summary>
-    private void Observe(CommandSpec spec, CommandArguments arguments)
-    {
-        if (services.Monitors.HasAny) services.Monitors.Show(session, _collecting ? Database : session.Database, spec, arguments);
-        if (session.Tracker is { } tracker) Track(tracker, spec, arguments);
-    }
-
     /// <summary>Only its shard knows what a script reads. Returns true if the shard must report that.</summary>
     public bool TracksScript(DataCommand command)
     {
@@ -489,6 +378,108 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
             return false;
         services.Tracking.ExpectReads(tracker, IsNamed ? _named.Session : Guid.Empty);
         return true;
+    }
+
+    private int FindBatch(int shard, bool read)
+    {
+        if (_collecting)
+        {
+            if (_collectedShard == None)
+            {
+                _collectedShard = shard;
+                _round.NewBatch(shard, readOnly: false, session.Policy);
+            }
+
+            if (shard != _collectedShard) _collectedRefusal ??= CrossShard;
+            return 0;
+        }
+
+        Order.HasWrites |= !read;
+        if (!read) session.Writes(shard);
+        if (!read && !session.Policy.WaitsForCommit) session.WritesUnconfirmed(shard, Backend!.Directory[shard].Leadership.Term);
+        if (!read && IsNamed) return NamedBatch(shard);
+        // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
+        bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
+            && ShowsBookmark(shard)
+            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
+        ref int batch = ref _batchOf[Entry(shard, readOnly)];
+        if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
+        batch = _round.NewBatch(shard, readOnly, session.Policy);
+        _round.Batch(batch).Session = session.Repeatable;
+        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Level >= FeatureLevels.PeerRequests;
+        session.HasUsedShards = true;
+        if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
+        return batch;
+    }
+
+    private void Run(CommandSpec spec, CommandSpec named, CommandArguments arguments)
+    {
+        session.Counts[named].Calls++;
+        _round.Statistics.Executes(named, arguments);
+        if (named.IsAudited) services.Audit.Command(session, named, arguments);
+        if (session.NextWrite.IsPresent && (spec.Traits & CommandTraits.Write) != 0) ExecuteNamed(spec, arguments);
+        else spec.Handler(this, arguments);
+        Observe(spec, arguments);
+        // A named write is never deferred, so it would pass a deferred read before it.
+        if (session.NextWrite.IsPresent && _round.Batches > 0) _round.SealUntilAnswered();
+    }
+
+    /// <summary>False if the command is answered with an error.</summary>
+    private bool TryQueue(ClientTransaction transaction, CommandSpec spec, CommandSpec named, CommandArguments arguments)
+    {
+        if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !Admission.IsOneShardEnough(spec))
+            Fail("ERR Command not allowed inside a transaction"u8);
+        else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
+        else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
+        else
+        {
+            session.Counts[named].Calls++;
+            Local("+QUEUED\r\n"u8);
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Whether the local replica has reached the connection's bookmark. It may not have if it was re-created since, or if the leader served
+    /// the wait in its place.
+    /// </summary>
+    private bool ShowsBookmark(int shard) =>
+        session.BookmarkOf(shard) is var lsn
+            && (lsn == 0 || (Backend!.Directory[shard] is var cell && Serves(cell) && cell.CommitLsn >= lsn));
+
+    private static bool Serves(ShardCell cell) =>
+        cell is { HasLocalReplica: true, State: ShardState.CatchingUp or ShardState.Replicating or ShardState.Leading };
+
+    private static int Entry(int shard, bool readOnly) => 2 * shard + (readOnly ? 1 : 0);
+
+    private void ExecuteNamed(CommandSpec spec, CommandArguments arguments)
+    {
+        BeginNamed();
+        if (KeysOf(spec, arguments) is { Count: > 0 } keys && Keys.AreOfOneShard(keys, arguments)) spec.Handler(this, arguments);
+        else FailNamed();
+        EndNamed();
+    }
+
+    /// <summary>It may be the retry of a write that a retired shard has applied, so it asks that one first.</summary>
+    private int NamedBatch(int shard)
+    {
+        if (_namedBatch != None) return _namedBatch;
+        if (Map[shard].Keys.Owns(_namedKey.Database, _namedKey.Slot)) shard = Map.OldestShardOf(_namedKey.Database, _namedKey.Slot);
+        _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
+        _round.Batch(_namedBatch).NameWrite(_named);
+        return _namedBatch;
+    }
+
+    private bool RedirectedQueued(ClientTransaction transaction, ReadOnlySpan<byte> key) =>
+        Redirects && IsOfTransactionShard(transaction, key) && Redirected(key, read: false);
+
+    /// <summary>Called after a command's handler, before its round is submitted.</summary>
+    private void Observe(CommandSpec spec, CommandArguments arguments)
+    {
+        if (services.Monitors.HasAny) services.Monitors.Show(session, _collecting ? Database : session.Database, spec, arguments);
+        if (session.Tracker is { } tracker) Track(tracker, spec, arguments);
     }
 
     private void Track(Tracker tracker, CommandSpec spec, CommandArguments arguments)

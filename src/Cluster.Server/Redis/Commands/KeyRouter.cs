@@ -1,13 +1,7 @@
-using System.Collections;
 using System.Collections.Immutable;
-using System.Text;
 using Cluster.Commands.Journals;
-using Cluster.Commands.Placement;
 using Cluster.Commands.Requests;
-using Cluster.Commands.Table;
-using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Server.Redis.PubSub;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 
@@ -77,9 +71,8 @@ internal sealed class KeyRouter(CommandRouter router)
         else if (!router.TryBatchFor(arguments[keys[0]], !writes, out index)) return;
         var batch = Round.Batch(index);
         int before = batch.ArgumentBytes;
-        var user = router.User;
         bool isJudged = command.Group is CommandGroup.Scripting or CommandGroup.Import || JournalCommands.FindsKeys(command);
-        var caller = isJudged ? user.Restrictions : null;
+        var caller = isJudged ? router.User.Restrictions : null;
         // A blocked command may outlast the start of a move.
         if (mayBeParted) NameClient(batch, withText: router.Map.IsMoving || command.HasAny(CommandTraits.Blocking), caller is not null);
         Round.Plan.AddSingle(index, batch.AddCall(arguments, writes, Round.Protocol, flags, caller));

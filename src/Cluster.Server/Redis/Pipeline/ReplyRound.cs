@@ -1,17 +1,6 @@
 using System.Buffers;
-using System.Buffers.Binary;
-using System.Buffers.Text;
 using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Runtime.InteropServices;
-using System.Text;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
-using Cluster.Commands.Placement;
-using Cluster.Server.Redis.Diagnostics;
-using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Host.Status;
 
 namespace Cluster.Server.Redis.Pipeline;
 
@@ -83,6 +72,32 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public bool IsComplete => Volatile.Read(ref _pending) == 0;
 
+    public int Batches => _batches.Count;
+
+    /// <summary>Memory of the round before it is submitted.</summary>
+    public long FilledBytes => ArgumentBytes + Plan.LocalLength + Plan.NestedLocalBytes;
+
+    /// <summary>The round's duration says nothing about the speed of the shards.</summary>
+    public bool Blocks { get; set; }
+
+    /// <summary>It ends with a change of subscriptions outside a transaction. Only such changes follow until it is answered.</summary>
+    public bool ChangesSubscriptions { get; set; }
+
+    /// <summary>What the writer awaits before the round's replies, even if the client has gone.</summary>
+    public Func<Task>? LastStep { get; private set; }
+
+    /// <summary>CLIENT REPLY has turned the replies off. The commands run all the same.</summary>
+    public bool IsMuted { get; set; }
+
+    /// <summary>The reply to a last command that turns the replies on again. A muted round sends only this.</summary>
+    public string? UnmutingReply { get; set; }
+
+    /// <summary>The writer makes a reply itself, whose size is not known before.</summary>
+    public bool MustStream { get; private set; }
+
+    /// <summary>The connection accepts no further command until this round and all earlier ones have their replies.</summary>
+    public bool WaitsForAnswers { get; private set; }
+
     public void Begin(int protocol)
     {
         WaitsForAnswers = Blocks = ChangesSubscriptions = MustStream = Sealed = IsMuted = false;
@@ -94,8 +109,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     /// <summary>The state of the connection changes with this command: what follows belongs to the next round.</summary>
     public void Seal() => Sealed = true;
-
-    public int Batches => _batches.Count;
 
     public CommandBatch Batch(int index) => _batches[index];
 
@@ -111,9 +124,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         _shards.Add(shard);
         return _batches.Count - 1;
     }
-
-    /// <summary>Memory of the round before it is submitted.</summary>
-    public long FilledBytes => ArgumentBytes + Plan.LocalLength + Plan.NestedLocalBytes;
 
     /// <summary>Hands the batches to their shards. The round may be complete before this returns.</summary>
     /// <param name="isAlone">Nothing else of the connection is in flight, and it can wait for this round.</param>
@@ -153,29 +163,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         Charge(batch.ReplyLength);
         _completedAt = Environment.TickCount64;
         CountDown();
-    }
-
-    /// <param name="busyShards">Has the bit of each shard, modulo 64, at which the connection may have an unanswered batch.</param>
-    private static bool TrySubmit(ShardQueue queue, CommandBatch batch, ref ulong busyShards)
-    {
-        ulong bit = 1UL << queue.Shard;
-        bool isAnswered = false, isTaken = (busyShards & bit) == 0 ? queue.ReadOrSubmit(batch, out isAnswered) : queue.Submit(batch);
-        if (!isAnswered) busyShards |= bit;
-        return isTaken;
-    }
-
-    private void Refuse(CommandBatch batch, ReadOnlySpan<byte> error)
-    {
-        batch.RefuseUnanswered(error);
-        Completed(batch);
-    }
-
-    private void CountDown()
-    {
-        var turn = Turn; // A complete round may be reused at once.
-        if (Interlocked.Decrement(ref _pending) != 0) return;
-        if (turn is not null) lane.EndTurn(turn);
-        lane.Completed.Set();
     }
 
     public void Charge(long bytes)
@@ -221,9 +208,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         while (!IsComplete) await lane.Completed.WaitAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The round's duration says nothing about the speed of the shards.</summary>
-    public bool Blocks { get; set; }
-
     /// <summary>The client closed its side while it waited, and got no element. As in Redis, it gets no reply.</summary>
     public bool IsDeserted()
     {
@@ -243,12 +227,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         SealForStreaming();
     }
 
-    /// <summary>It ends with a change of subscriptions outside a transaction. Only such changes follow until it is answered.</summary>
-    public bool ChangesSubscriptions { get; set; }
-
-    /// <summary>What the writer awaits before the round's replies, even if the client has gone.</summary>
-    public Func<Task>? LastStep { get; private set; }
-
     public void EndWith(Func<Task> step)
     {
         LastStep = step;
@@ -262,15 +240,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         EndWith(async () => Plan.ReplaceLast(await command().ConfigureAwait(false)));
     }
 
-    /// <summary>CLIENT REPLY has turned the replies off. The commands run all the same.</summary>
-    public bool IsMuted { get; set; }
-
-    /// <summary>The reply to a last command that turns the replies on again. A muted round sends only this.</summary>
-    public string? UnmutingReply { get; set; }
-
-    /// <summary>The writer makes a reply itself, whose size is not known before.</summary>
-    public bool MustStream { get; private set; }
-
     public void SealForStreaming()
     {
         MustStream = true;
@@ -282,9 +251,6 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         Charge(-batch.ReplyLength);
         batch.ClearReplies();
     }
-
-    /// <summary>The connection accepts no further command until this round and all earlier ones have their replies.</summary>
-    public bool WaitsForAnswers { get; private set; }
 
     /// <summary>A round that is never submitted: its batch, if it has one, is only written into another one.</summary>
     public static ReplyRound RentNested(int protocol)
@@ -310,5 +276,28 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
     {
         ArgumentBytes += commands.ArgumentBytes;
         Plan.AddNested(commands, new Part(batch, index));
+    }
+
+    /// <param name="busyShards">Has the bit of each shard, modulo 64, at which the connection may have an unanswered batch.</param>
+    private static bool TrySubmit(ShardQueue queue, CommandBatch batch, ref ulong busyShards)
+    {
+        ulong bit = 1UL << queue.Shard;
+        bool isAnswered = false, isTaken = (busyShards & bit) == 0 ? queue.ReadOrSubmit(batch, out isAnswered) : queue.Submit(batch);
+        if (!isAnswered) busyShards |= bit;
+        return isTaken;
+    }
+
+    private void Refuse(CommandBatch batch, ReadOnlySpan<byte> error)
+    {
+        batch.RefuseUnanswered(error);
+        Completed(batch);
+    }
+
+    private void CountDown()
+    {
+        var turn = Turn; // A complete round may be reused at once.
+        if (Interlocked.Decrement(ref _pending) != 0) return;
+        if (turn is not null) lane.EndTurn(turn);
+        lane.Completed.Set();
     }
 }

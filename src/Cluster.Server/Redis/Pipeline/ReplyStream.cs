@@ -1,17 +1,6 @@
 using System.Buffers;
-using System.Buffers.Binary;
-using System.Buffers.Text;
-using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Runtime.InteropServices;
-using System.Text;
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
-using Cluster.Server.Redis.Diagnostics;
-using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Host.Status;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -51,12 +51,6 @@ internal sealed class StagedKeys : IStagedKeys
     private long _openedAt;
     private long _expiryBase;
 
-    public void SeeAllPending()
-    {
-        if (_view == KeyView.Newest) Seen = Lsn.Max(Seen, _store.LastPendingLsn);
-        HasReadWrites |= !Writes.Operations.IsEmpty;
-    }
-
     public StagedKeys(ShardStore store, HybridClock clock)
     {
         (_store, _clock) = (store, clock);
@@ -88,8 +82,6 @@ internal sealed class StagedKeys : IStagedKeys
 
     /// <summary>That of the selected database.</summary>
     public int Space => _space;
-
-    private StagedScan Scan => field ??= new(this, _store);
 
     /// <summary>Null outside a cluster.</summary>
     public ShardRouter? Router { get; set; }
@@ -135,6 +127,14 @@ internal sealed class StagedKeys : IStagedKeys
     public long TimeOfDay => _clock.ToTimeOfDay(ClusterTime);
 
     public Random Random => field ??= new SecretRandom(_store, _clock.Now);
+
+    private StagedScan Scan => field ??= new(this, _store);
+
+    public void SeeAllPending()
+    {
+        if (_view == KeyView.Newest) Seen = Lsn.Max(Seen, _store.LastPendingLsn);
+        HasReadWrites |= !Writes.Operations.IsEmpty;
+    }
 
     /// <summary>On the shard's actor.</summary>
     public void Open(KeyView view, int shard, long now, ValueFetch? fetched = null)
@@ -203,51 +203,6 @@ internal sealed class StagedKeys : IStagedKeys
     /// <summary>An expired key is deleted along with the other writes (S11).</summary>
     public KeyLookup Lookup(ReadOnlySpan<byte> key) => Lookup(key, _store.HashOf(key));
 
-    private KeyLookup Lookup(ReadOnlySpan<byte> key, in KeyHash hash)
-    {
-        var lookup = LookupUnexpired(key, hash);
-        if (Accesses.Note(hash, _database, key, lookup.Found) && Events.Wants(KeyEvent.Miss)) NotifyStored(KeyEvent.Miss, "keymiss"u8, key);
-        return lookup;
-    }
-
-    private KeyLookup LookupUnexpired(ReadOnlySpan<byte> key, in KeyHash hash)
-    {
-        var lookup = LookupExpiredToo(hash);
-        if (!lookup.IsExpired(ClusterTime) || hash.IsPage) return lookup;
-        if (_view != KeyView.Committed)
-        {
-            DiscardPages(key, lookup);
-            Writes.Remove(key);
-            HasExpired = true;
-            int before = Events.Bytes.Length;
-            foreach (var (kind, name) in StagedEvents.OfExpiry(lookup.Tag)) NotifyStored(kind, name, key);
-            if (Events.Bytes.Length > before) Events.BeginCommand();
-            Accesses.Expired++;
-        }
-
-        return new KeyLookup(false, lookup.PendingLsn, default);
-    }
-
-    /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
-    /// <param name="hash">The key's, if the caller has it.</param>
-    private bool TryCopy(
-        ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null, bool mayBeOld = false)
-    {
-        if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
-        Quotes.NoteRead(key, offset, to.Length);
-        if (StagedWrites.Holds(location))
-        {
-            Writes.ValueOf(location).Slice(offset, to.Length).CopyTo(to);
-            return true;
-        }
-
-        var outcome = _view == KeyView.Frozen
-            ? ReadFromDisk(key, location, offset, to)
-            : ReadFromMemory(key, location, offset, to, hash, isNewest: _view == KeyView.Newest && !mayBeOld);
-        if (outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return outcome == ValueReadOutcome.Copied;
-        throw Missing(key, location, offset, to.Length);
-    }
-
     /// <summary>Notes the range for <see cref="TakeMissing"/>.</summary>
     public CommandInterruptedException Missing(ReadOnlySpan<byte> key, ValueLocation location, int offset, int length)
     {
@@ -259,13 +214,6 @@ internal sealed class StagedKeys : IStagedKeys
         !Command.IsReserved(key) && (Nested.IsReviewed ? Covers(KeyRange.OfKey(_database, key), key) : Range.Owns(_database, key));
 
     public bool Covers(KeyRange keys) => Covers(keys, key: default);
-
-    private bool Covers(KeyRange keys, ReadOnlySpan<byte> key)
-    {
-        bool isCovered = Range.Contains(keys);
-        if (isCovered) Nested.Review(keys, key);
-        return isCovered;
-    }
 
     public StoredKey Find(ReadOnlySpan<byte> key)
     {
@@ -420,6 +368,67 @@ internal sealed class StagedKeys : IStagedKeys
         if (Events.Wants(kind)) NotifyStored(kind, name, Stored(key));
     }
 
+    public long CountKeys() => Scan.CountKeys();
+
+    public ulong RandomCursor() => Scan.RandomCursor();
+
+    public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false) =>
+        Scan.ScanKeys(cursor, count, type, names, deletesExpired);
+
+    ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => Scan.ScanSystemKeys(cursor, bytesMax, names);
+
+    private KeyLookup Lookup(ReadOnlySpan<byte> key, in KeyHash hash)
+    {
+        var lookup = LookupUnexpired(key, hash);
+        if (Accesses.Note(hash, _database, key, lookup.Found) && Events.Wants(KeyEvent.Miss)) NotifyStored(KeyEvent.Miss, "keymiss"u8, key);
+        return lookup;
+    }
+
+    private KeyLookup LookupUnexpired(ReadOnlySpan<byte> key, in KeyHash hash)
+    {
+        var lookup = LookupExpiredToo(hash);
+        if (!lookup.IsExpired(ClusterTime) || hash.IsPage) return lookup;
+        if (_view != KeyView.Committed)
+        {
+            DiscardPages(key, lookup);
+            Writes.Remove(key);
+            HasExpired = true;
+            int before = Events.Bytes.Length;
+            foreach (var (kind, name) in StagedEvents.OfExpiry(lookup.Tag)) NotifyStored(kind, name, key);
+            if (Events.Bytes.Length > before) Events.BeginCommand();
+            Accesses.Expired++;
+        }
+
+        return new KeyLookup(false, lookup.PendingLsn, default);
+    }
+
+    /// <summary>Copies a range of a value that was just looked up. Returns false if another key has the same hash.</summary>
+    /// <param name="hash">The key's, if the caller has it.</param>
+    private bool TryCopy(
+        ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null, bool mayBeOld = false)
+    {
+        if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
+        Quotes.NoteRead(key, offset, to.Length);
+        if (StagedWrites.Holds(location))
+        {
+            Writes.ValueOf(location).Slice(offset, to.Length).CopyTo(to);
+            return true;
+        }
+
+        var outcome = _view == KeyView.Frozen
+            ? ReadFromDisk(key, location, offset, to)
+            : ReadFromMemory(key, location, offset, to, hash, isNewest: _view == KeyView.Newest && !mayBeOld);
+        if (outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return outcome == ValueReadOutcome.Copied;
+        throw Missing(key, location, offset, to.Length);
+    }
+
+    private bool Covers(KeyRange keys, ReadOnlySpan<byte> key)
+    {
+        bool isCovered = Range.Contains(keys);
+        if (isCovered) Nested.Review(keys, key);
+        return isCovered;
+    }
+
     private void NotifyStored(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
     {
         if (Table.DatabaseOf(SpaceKeys.SpaceOf(key)) is { } database) Events.Notify(kind, name, database, SpaceKeys.NameOf(key));
@@ -508,13 +517,4 @@ internal sealed class StagedKeys : IStagedKeys
             location = moved.Location;
         }
     }
-
-    public long CountKeys() => Scan.CountKeys();
-
-    public ulong RandomCursor() => Scan.RandomCursor();
-
-    public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false) =>
-        Scan.ScanKeys(cursor, count, type, names, deletesExpired);
-
-    ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => Scan.ScanSystemKeys(cursor, bytesMax, names);
 }

@@ -1,12 +1,3 @@
-using Cluster.Shards.Execution.Admission;
-using Cluster.Shards.Execution.Sessions;
-using Cluster.Shards.Host.Status;
-using Cluster.Shards.PubSub;
-using Cluster.Storage.Keys.Expiry;
-using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Memory;
-using Cluster.Storage.Time;
-
 namespace Cluster.Shards.Execution.Staging;
 
 /// <summary>

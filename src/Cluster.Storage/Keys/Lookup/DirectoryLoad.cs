@@ -1,9 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
-using Cluster.Storage.Keys.Expiry;
-using Cluster.Storage.Keys.Merge;
-using Cluster.Storage.Keys.Spaces;
-using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Keys.Lookup;

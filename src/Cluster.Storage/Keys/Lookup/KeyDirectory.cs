@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics.X86;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
@@ -47,30 +45,6 @@ public sealed unsafe class KeyDirectory : IDisposable
     private long _pageBytes;
     private long _countMax;
     private long _nextToPack;
-
-    /// <summary>Makes one block of <see cref="PackedPages"/> if many keys have gone. False if it does nothing. Writer only.</summary>
-    internal bool Pack(MemoryBudget budget)
-    {
-        if (_count > _countMax / 4 || _countMax - _count < DeletesBeforePacking)
-        {
-            _nextToPack = 0;
-            foreach (var space in Spaces[1..])
-            {
-                if (space.Pack(budget))
-                    return true;
-            }
-
-            return _pages?.Pack(budget) == true || _system?.Pack(budget) == true;
-        }
-
-        if (!budget.Expect(PackedPages.Bytes))
-            return false;
-        _nextToPack = PackedPages.Pack(Table(), _nextToPack, _reclaimer, ref _pageBytes);
-        if (_nextToPack >= KeyTable.Buckets(Table()))
-            _countMax = _count;
-        return true;
-    }
-
     private volatile KeyDirectory? _system;
     private volatile KeyDirectory? _pages;
     private volatile KeyDirectory? _markers;
@@ -109,6 +83,70 @@ public sealed unsafe class KeyDirectory : IDisposable
         Math.Max(_pageBytes, _count * (KeyPage.EntryBytes + 1) * 3 / 2) + ExpiringCount * (sizeof(long) + ExpiryLeaf.EntryBytes) * 3 / 2
         + (_system?.BudgetedBytes ?? 0) + (_pages?.BudgetedBytes ?? 0) + (_markers?.BudgetedBytes ?? 0)
         + SumOfSpaces(static space => space.BudgetedBytes) + (Owners?.BudgetedBytes ?? 0);
+
+    /// <summary>The budget no longer counts them, so they must be freed soon. Writer only.</summary>
+    internal bool HasClearedTables => _reclaimer.HasTables || _pages is { HasClearedTables: true }
+        || Array.Exists(_spaces, static space => space._reclaimer.HasTables);
+
+    /// <summary>This directory, and those of the other spaces that ever had a key, in the order of their numbers. Any thread.</summary>
+    internal ReadOnlySpan<KeyDirectory> Spaces => _spaces;
+
+    /// <summary>The space whose keys it holds.</summary>
+    internal int Number { get; private init; }
+
+    /// <summary>The number of pages. Any thread.</summary>
+    public long PageCount => _pages?.Count ?? 0;
+
+    /// <summary>Null if there never was one.</summary>
+    internal KeyDirectory? SystemKeys => _system;
+
+    /// <summary>Null if there never was a page.</summary>
+    internal KeyDirectory? Pages => _pages;
+
+    /// <summary>The garbage markers; null if there never was one.</summary>
+    internal KeyDirectory? Markers => _markers;
+
+    /// <summary>The number of keys with an expiry time. Any thread.</summary>
+    public long ExpiringCount => _expiries.Count;
+
+    /// <summary>When the first key expires, in µs since 1970; null if none does. Writer only.</summary>
+    public long? EarliestExpiry => _expiries.TryFirst(ExpiryTime.Lowest, out var first) ? first.At : null;
+
+    /// <summary>Live bytes per file; null if they are not tracked.</summary>
+    internal FileUsage? Usage { get; init; }
+
+    private bool HoldsHiddenKeys { get; init; }
+
+    private bool HoldsSystemKeys { get; init; }
+
+    /// <summary>The directory of space 0 looks after their memory.</summary>
+    private KeyDirectory? Owners => HoldsHiddenKeys || Number != 0 ? null : Live?.Owners;
+
+    private long HiddenBytes =>
+        (_system?.AllocatedBytes ?? 0) + (_pages?.AllocatedBytes ?? 0) + (_markers?.AllocatedBytes ?? 0) + (Owners?.AllocatedBytes ?? 0);
+
+    /// <summary>Makes one block of <see cref="PackedPages"/> if many keys have gone. False if it does nothing. Writer only.</summary>
+    internal bool Pack(MemoryBudget budget)
+    {
+        if (_count > _countMax / 4 || _countMax - _count < DeletesBeforePacking)
+        {
+            _nextToPack = 0;
+            foreach (var space in Spaces[1..])
+            {
+                if (space.Pack(budget))
+                    return true;
+            }
+
+            return _pages?.Pack(budget) == true || _system?.Pack(budget) == true;
+        }
+
+        if (!budget.Expect(PackedPages.Bytes))
+            return false;
+        _nextToPack = PackedPages.Pack(Table(), _nextToPack, _reclaimer, ref _pageBytes);
+        if (_nextToPack >= KeyTable.Buckets(Table()))
+            _countMax = _count;
+        return true;
+    }
 
     /// <summary>Any thread.</summary>
     public bool TryFind(in KeyHash hash, out ValueLocation location) => TryFind(hash, out location, out _);
@@ -262,10 +300,6 @@ public sealed unsafe class KeyDirectory : IDisposable
         FreeSomeOfClearedTables();
     }
 
-    /// <summary>The budget no longer counts them, so they must be freed soon. Writer only.</summary>
-    internal bool HasClearedTables => _reclaimer.HasTables || _pages is { HasClearedTables: true }
-        || Array.Exists(_spaces, static space => space._reclaimer.HasTables);
-
     /// <summary>Frees retired pages, and up to this many pages of cleared tables. The writer calls it when idle.</summary>
     public void Reclaim(int tableBuckets)
     {
@@ -298,6 +332,120 @@ public sealed unsafe class KeyDirectory : IDisposable
             space.Dispose();
         _pageBytes = 0;
     }
+
+    internal KeyTable* Table()
+    {
+        var table = (KeyTable*)Volatile.Read(ref _table);
+        ObjectDisposedException.ThrowIf(table == null, this);
+        return table;
+    }
+
+    /// <summary>The table that would have the key.</summary>
+    internal KeyTable* TableOf(in KeyHash hash) => (IsDelegated(hash) ? DirectoryOf(hash) ?? this : this).Table();
+
+    /// <summary>Null if the space never had a key. Any thread.</summary>
+    internal KeyDirectory? Space(int number) => number == 0 ? this : _bySpace?[number];
+
+    /// <summary>Adds up a figure of the spaces other than 0.</summary>
+    internal long SumOfSpaces(Func<KeyDirectory, long> figure)
+    {
+        long sum = 0;
+        foreach (var space in Spaces[1..])
+            sum += figure(space);
+        return sum;
+    }
+
+    /// <summary>The locations of all keys, hidden ones too, with the guarantees of <see cref="Scan"/>. Any thread.</summary>
+    internal IEnumerable<ValueLocation> AllLocations()
+    {
+        var found = new List<ValueLocation>();
+        foreach (var directory in _spaces.Concat([_system, _pages, _markers]).OfType<KeyDirectory>())
+        {
+            ulong cursor = 0;
+            do
+            {
+                found.Clear();
+                cursor = directory.Scan(cursor, count: 1024, found);
+                foreach (var location in found)
+                    yield return location;
+            }
+            while (cursor != 0);
+        }
+    }
+
+    /// <summary>
+    /// Adds keys that have expired at <paramref name="now"/> to <paramref name="found"/>, earliest first. Visits up to
+    /// <paramref name="max"/> keys and advances the cursor, which wraps around at the end. Writer only; no disk access.
+    /// </summary>
+    public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
+    {
+        var table = Table();
+        var from = cursor.From;
+        for (; max > 0; max--)
+        {
+            if (!_expiries.TryFirst(from, out var time) || time.At > now)
+            {
+                cursor = default;
+                return;
+            }
+
+            // The index stores 32 bits of the hash, which identify the bucket while there are fewer than 2^32 buckets.
+            var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(time.HashBits, KeyTable.Buckets(table)));
+            var before = found.Count;
+            KeyPage.CollectExpiring(page, time.HashBits, time.At, found);
+            Invariant.Check(found.Count > before, "the expiry index holds only keys of the directory");
+            if (!time.TryNext(out from))
+            {
+                cursor = default;
+                return;
+            }
+        }
+
+        cursor = new ExpiryCursor(from);
+    }
+
+    /// <summary>
+    /// Points a key at the copy that a merge made of its value. Returns false, changing nothing, if the key no longer points into the
+    /// merge's sources because it was overwritten or deleted. Writer only.
+    /// </summary>
+    internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to, out ValueLocation from)
+    {
+        from = default;
+        if (IsDelegated(hash))
+            return OpenDirectoryOf(hash).Move(hash, sources, to, out from);
+        var table = Table();
+        var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
+        var index = page == null ? -1 : KeyPage.IndexOf(page, hash);
+        if (index < 0)
+            return false;
+        from = KeyPage.Entry(page, index)->Location;
+        if (!sources.Holds(from.File))
+            return false;
+        KeyPage.SetLocation(page, index, to);
+        Usage?.Move(from, to, HoldsSystemKeys);
+        return true;
+    }
+
+    /// <summary>Presizes an empty directory for this many keys. Writer only.</summary>
+    internal void Expect(long keys)
+    {
+        if (_count > 0 || keys <= KeyTable.Buckets(Table()) * EntriesPerBucket)
+            return;
+        var old = Table();
+        Volatile.Write(ref _table, (nint)KeyTable.Allocate((keys + EntriesPerBucket - 1) / EntriesPerBucket));
+        _reclaimer.Retire(old, KeyTable.Bytes(old));
+        _isExpecting = true;
+    }
+
+    /// <summary>Ends the bulk load, so that new pages start small again. Writer only.</summary>
+    internal void EndExpecting() => _isExpecting = false;
+
+    /// <summary>
+    /// Adds key locations to <paramref name="found"/>, whole buckets at a time, until there are <paramref name="count"/>. Start with cursor
+    /// 0; returns the next cursor, or 0 at the end. A key that exists throughout the scan is returned exactly once. Any other key is
+    /// returned at most once per put. Any thread; takes bounded time.
+    /// </summary>
+    public ulong Scan(ulong cursor, int count, List<ValueLocation> found) => DirectoryScan.Scan(this, cursor, count, found);
 
     private bool Find(in KeyHash hash, out ValueLocation location, out long expiresAt)
     {
@@ -427,74 +575,6 @@ public sealed unsafe class KeyDirectory : IDisposable
             _reclaimer.ReclaimTables(TableBucketsPerChange);
     }
 
-    internal KeyTable* Table()
-    {
-        var table = (KeyTable*)Volatile.Read(ref _table);
-        ObjectDisposedException.ThrowIf(table == null, this);
-        return table;
-    }
-
-    /// <summary>The table that would have the key.</summary>
-    internal KeyTable* TableOf(in KeyHash hash) => (IsDelegated(hash) ? DirectoryOf(hash) ?? this : this).Table();
-
-    /// <summary>This directory, and those of the other spaces that ever had a key, in the order of their numbers. Any thread.</summary>
-    internal ReadOnlySpan<KeyDirectory> Spaces => _spaces;
-
-    /// <summary>The space whose keys it holds.</summary>
-    internal int Number { get; private init; }
-
-    /// <summary>The number of pages. Any thread.</summary>
-    public long PageCount => _pages?.Count ?? 0;
-
-    /// <summary>Null if there never was one.</summary>
-    internal KeyDirectory? SystemKeys => _system;
-
-    /// <summary>Null if there never was a page.</summary>
-    internal KeyDirectory? Pages => _pages;
-
-    /// <summary>The garbage markers; null if there never was one.</summary>
-    internal KeyDirectory? Markers => _markers;
-
-    private bool HoldsHiddenKeys { get; init; }
-
-    private bool HoldsSystemKeys { get; init; }
-
-    /// <summary>The directory of space 0 looks after their memory.</summary>
-    private KeyDirectory? Owners => HoldsHiddenKeys || Number != 0 ? null : Live?.Owners;
-
-    private long HiddenBytes =>
-        (_system?.AllocatedBytes ?? 0) + (_pages?.AllocatedBytes ?? 0) + (_markers?.AllocatedBytes ?? 0) + (Owners?.AllocatedBytes ?? 0);
-
-    /// <summary>Null if the space never had a key. Any thread.</summary>
-    internal KeyDirectory? Space(int number) => number == 0 ? this : _bySpace?[number];
-
-    /// <summary>Adds up a figure of the spaces other than 0.</summary>
-    internal long SumOfSpaces(Func<KeyDirectory, long> figure)
-    {
-        long sum = 0;
-        foreach (var space in Spaces[1..])
-            sum += figure(space);
-        return sum;
-    }
-
-    /// <summary>The locations of all keys, hidden ones too, with the guarantees of <see cref="Scan"/>. Any thread.</summary>
-    internal IEnumerable<ValueLocation> AllLocations()
-    {
-        var found = new List<ValueLocation>();
-        foreach (var directory in _spaces.Concat([_system, _pages, _markers]).OfType<KeyDirectory>())
-        {
-            ulong cursor = 0;
-            do
-            {
-                found.Clear();
-                cursor = directory.Scan(cursor, count: 1024, found);
-                foreach (var location in found)
-                    yield return location;
-            }
-            while (cursor != 0);
-        }
-    }
-
     private bool IsDelegated(in KeyHash hash) => hash.IsHidden ? !HoldsHiddenKeys : hash.Space != Number;
 
     /// <summary>For a delegated key. Null if no key of its kind was stored yet.</summary>
@@ -518,88 +598,5 @@ public sealed unsafe class KeyDirectory : IDisposable
         return hash.IsSystem ? _system = created : hash.IsMarker ? _markers = created : _pages = created;
     }
 
-    /// <summary>The number of keys with an expiry time. Any thread.</summary>
-    public long ExpiringCount => _expiries.Count;
-
-    /// <summary>When the first key expires, in µs since 1970; null if none does. Writer only.</summary>
-    public long? EarliestExpiry => _expiries.TryFirst(ExpiryTime.Lowest, out var first) ? first.At : null;
-
-    /// <summary>
-    /// Adds keys that have expired at <paramref name="now"/> to <paramref name="found"/>, earliest first. Visits up to
-    /// <paramref name="max"/> keys and advances the cursor, which wraps around at the end. Writer only; no disk access.
-    /// </summary>
-    public void NextExpired(long now, int max, ref ExpiryCursor cursor, List<ExpiredKey> found)
-    {
-        var table = Table();
-        var from = cursor.From;
-        for (; max > 0; max--)
-        {
-            if (!_expiries.TryFirst(from, out var time) || time.At > now)
-            {
-                cursor = default;
-                return;
-            }
-
-            // The index stores 32 bits of the hash, which identify the bucket while there are fewer than 2^32 buckets.
-            var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(time.HashBits, KeyTable.Buckets(table)));
-            var before = found.Count;
-            KeyPage.CollectExpiring(page, time.HashBits, time.At, found);
-            Invariant.Check(found.Count > before, "the expiry index holds only keys of the directory");
-            if (!time.TryNext(out from))
-            {
-                cursor = default;
-                return;
-            }
-        }
-
-        cursor = new ExpiryCursor(from);
-    }
-
     private static ExpiryTime TimeOf(in KeyHash hash, long expiresAt) => new(expiresAt, (uint)hash.Low);
-
-    /// <summary>Live bytes per file; null if they are not tracked.</summary>
-    internal FileUsage? Usage { get; init; }
-
-    /// <summary>
-    /// Points a key at the copy that a merge made of its value. Returns false, changing nothing, if the key no longer points into the
-    /// merge's sources because it was overwritten or deleted. Writer only.
-    /// </summary>
-    internal bool Move(in KeyHash hash, MergeSources sources, ValueLocation to, out ValueLocation from)
-    {
-        from = default;
-        if (IsDelegated(hash))
-            return OpenDirectoryOf(hash).Move(hash, sources, to, out from);
-        var table = Table();
-        var page = (KeyPage*)KeyTable.Slot(table, LinearAddress.Bucket(hash.Low, KeyTable.Buckets(table)));
-        var index = page == null ? -1 : KeyPage.IndexOf(page, hash);
-        if (index < 0)
-            return false;
-        from = KeyPage.Entry(page, index)->Location;
-        if (!sources.Holds(from.File))
-            return false;
-        KeyPage.SetLocation(page, index, to);
-        Usage?.Move(from, to, HoldsSystemKeys);
-        return true;
-    }
-
-    /// <summary>Presizes an empty directory for this many keys. Writer only.</summary>
-    internal void Expect(long keys)
-    {
-        if (_count > 0 || keys <= KeyTable.Buckets(Table()) * EntriesPerBucket)
-            return;
-        var old = Table();
-        Volatile.Write(ref _table, (nint)KeyTable.Allocate((keys + EntriesPerBucket - 1) / EntriesPerBucket));
-        _reclaimer.Retire(old, KeyTable.Bytes(old));
-        _isExpecting = true;
-    }
-
-    /// <summary>Ends the bulk load, so that new pages start small again. Writer only.</summary>
-    internal void EndExpecting() => _isExpecting = false;
-
-    /// <summary>
-    /// Adds key locations to <paramref name="found"/>, whole buckets at a time, until there are <paramref name="count"/>. Start with cursor
-    /// 0; returns the next cursor, or 0 at the end. A key that exists throughout the scan is returned exactly once. Any other key is
-    /// returned at most once per put. Any thread; takes bounded time.
-    /// </summary>
-    public ulong Scan(ulong cursor, int count, List<ValueLocation> found) => DirectoryScan.Scan(this, cursor, count, found);
 }

@@ -51,6 +51,19 @@ public sealed class GoneShardTests : IBatchOwner
     }
 
     [Fact]
+    public void A_node_remembers_that_it_has_led_a_shard_that_is_gone_so_that_scans_by_an_old_map_reach_its_keys()
+    {
+        (_directory[1].State, _directory[1].Keys) = (ShardState.Leading, 5);
+        _directory[1].State = ShardState.Stopping;
+        long until = _directory[1].LedUntil;
+
+        Drop();
+        Drop();
+
+        Assert.Equal([(long.MinValue, false), (until, true)], [_directory.LedOf(0), _directory.LedOf(1)]);
+    }
+
+    [Fact]
     public void A_late_command_for_a_shard_that_is_gone_is_refused_in_its_name()
     {
         Drop();

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Reflection;
-using System.Runtime;
 using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Node.Configuration;
@@ -54,7 +53,7 @@ internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, Pe
         var metrics = new ArrayBufferWriter<byte>();
         NodeMetrics.Write(new PrometheusWriter(metrics), resp, health);
         string platform = $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}, "
-            + $"{RuntimeInformation.FrameworkDescription}, {(GCSettings.IsServerGC ? "server" : "workstation")} GC";
+            + RuntimeInformation.FrameworkDescription;
         return new(
             resp.NodeName, DateTime.UtcNow, platform, ReplicationDocument.Of(resp),
             [.. Encoding.UTF8.GetString(metrics.WrittenSpan).Split('\n').Where(line => line is [not '#', ..])],

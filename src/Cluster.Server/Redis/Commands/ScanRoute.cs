@@ -87,7 +87,8 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
     {
         for (int earlier = router.Map[shard].BornIn == 0 ? shard : 0; earlier <= shard; earlier++)
         {
-            if (Directory[earlier].LedUntil >= router.Session.MapSeenAt - (Directory[earlier].HasLedKeys ? MapAgeMillisMax : 0)
+            var (ledUntil, hadKeys) = Directory.LedOf(earlier);
+            if (ledUntil >= router.Session.MapSeenAt - (hadKeys ? MapAgeMillisMax : 0)
                 && (earlier == shard || IsAncestor(router.Map[earlier], router.Map[shard])))
                 return true;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cluster.Actors.Slots;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Clocks;
@@ -242,6 +243,9 @@ public sealed class ShardDirectory
     /// <summary>Stands for all forgotten shards. It has the number of the first.</summary>
     private ShardCell? _blank;
 
+    /// <summary>Of the forgotten shards that this node has led. A client's map may still name this node for their keys.</summary>
+    private readonly ConcurrentDictionary<int, (long Until, bool HadKeys)> _led = [];
+
     private volatile ShardMap _map = null!;
 
     public ShardDirectory(int shards)
@@ -285,12 +289,21 @@ public sealed class ShardDirectory
         _map = map;
     }
 
+    /// <summary><see cref="ShardCell.LedUntil"/> and <see cref="ShardCell.HasLedKeys"/>, also of a shard that is gone.</summary>
+    internal (long Until, bool HadKeys) LedOf(int shard)
+    {
+        // The cell first: it is replaced only after the entry is there.
+        var cell = this[shard];
+        return _led.GetValueOrDefault(shard, (cell.LedUntil, cell.HasLedKeys));
+    }
+
     /// <summary>Gives up the cell of a shard that is gone. Its actor has ended.</summary>
     internal void Forget(int shard)
     {
         lock (_gate)
         {
             if (this[shard] == (_blank ??= new ShardCell(shard))) return;
+            if (LedOf(shard) is { Until: > long.MinValue } led) _led[shard] = led;
             ShardCell[] cells = [.. _cells];
             (cells[0], cells[shard + 2]) = (new ShardCell(ShardId.Meta).Plus(cells[0]).Plus(this[shard]), _blank);
             _cells = cells;

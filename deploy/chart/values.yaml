@@ -61,7 +61,7 @@ readers:
   settings: ""
 
 # The ACL rules of each user. The chart generates the passwords, and adds the users admin and prometheus.
-# Clients that send only a password are the user default. `default: null` turns that user off.
+# Clients that send only a password are the user default. Empty rules remove a user, or turn default off.
 users:
   default: "~* &* +@all -@admin"
 

@@ -6,12 +6,14 @@
 {{- if $rules }}{{ $_ := set $users $user $rules }}{{ end }}
 {{- end }}
 {{- $acl := ternary "" "user default off\n" (hasKey $users "default") }}
-# An upgrade keeps the secret and the passwords that exist.
+# An upgrade keeps the secret and the passwords that exist. Helm never deletes them, because the volumes stay too.
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
   labels: {{- include "cluster.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
 data:
   secret: {{ get $kept "secret" | default (randAlphaNum 48 | b64enc) | quote }}
   metrics-user: {{ b64enc "prometheus" | quote }}

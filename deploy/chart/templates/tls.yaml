@@ -29,6 +29,8 @@ type: kubernetes.io/tls
 metadata:
   name: {{ .Release.Name }}-authority
   labels: {{- include "cluster.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
 data:
   tls.crt: {{ b64enc $authority.Cert }}
   tls.key: {{ b64enc $authority.Key }}
@@ -40,6 +42,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "cluster.labels" . | nindent 4 }}
   annotations:
+    helm.sh/resource-policy: keep
     cluster/renew-after: {{ quote $renewAfter }}
 data:
   ca.crt: {{ b64enc $authority.Cert }}

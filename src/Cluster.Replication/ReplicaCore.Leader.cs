@@ -75,6 +75,7 @@ public sealed partial class ReplicaCore
         else if (_leader == peer)
         {
             _pullOutstanding = false;
+            EndWaitForFlush();
             TryPull(now);
         }
 
@@ -159,7 +160,7 @@ public sealed partial class ReplicaCore
 
     private void SendNotice(MemberProgress member, long now, bool resigned)
     {
-        member.SentAt = now;
+        (member.SentAt, member.PullsLate) = (now, false);
         _effects.Send(member.Member.Node, new LeaderNotice { Term = _term, SentAt = NextStamp(now), Resigned = resigned });
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Cluster.Actors.Wire;
@@ -24,6 +25,10 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
     public const int BytesPerMemoryByte = 256;
 
     private const int StackBytesMax = 4 * BlockSums.BlockBytesMax;
+
+    /// <summary>Copying up to this many bytes costs less than two more reads for the blocks at their ends.</summary>
+    private const int CopiedBytesMax = 64 << 10;
+
     private const int PageBytes = 4096;
 
     private readonly Lock _gate = new();
@@ -200,7 +205,7 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
         var length = blocks.To - blocks.From;
         if (blocks.To < at + destination.Length)
             return false;
-        if (length > destination.Length && length > StackBytesMax)
+        if (length > destination.Length && length > CopiedBytesMax)
         {
             // The whole blocks in the middle need no copy.
             var (from, to) = (-at & (sums.BlockBytes - 1), ((at + destination.Length) & -sums.BlockBytes) - at);
@@ -208,14 +213,16 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
                 && TryReadBlocks(extent, at, destination[..from], mayBlock) && TryReadBlocks(extent, at + to, destination[to..], mayBlock);
         }
 
-        var bytes = length == destination.Length ? destination : stackalloc byte[length];
-        if (!(mayBlock ? TryFill(extent.Start + blocks.From, bytes, out _) : File!.TryReadCached(extent.Start + blocks.From, bytes)))
-            return false;
-        if (!sums.Match(blocks, bytes) && !(damage.SkipsCheck && length != destination.Length))
-            return false;
-        if (length != destination.Length)
+        var (isCopied, offset) = (length != destination.Length, extent.Start + blocks.From);
+        var rented = isCopied && length > StackBytesMax ? ArrayPool<byte>.Shared.Rent(length) : null;
+        var bytes = !isCopied ? destination : rented is null ? stackalloc byte[length] : rented.AsSpan(0, length);
+        var isRead = (mayBlock ? TryFill(offset, bytes, out _) : File!.TryReadCached(offset, bytes))
+            && (sums.Match(blocks, bytes) || (damage.SkipsCheck && isCopied));
+        if (isRead && isCopied)
             bytes.Slice(at - blocks.From, destination.Length).CopyTo(destination);
-        return true;
+        if (rented is not null)
+            ArrayPool<byte>.Shared.Return(rented);
+        return isRead;
     }
 
     private bool TryReadExtent(Extent extent, int at, Span<byte> destination)

@@ -7,10 +7,11 @@ namespace Cluster.Storage.Keys.Values;
 /// <summary>Copies a stored value and verifies its key, because the directory identifies keys only by hash. Any thread.</summary>
 internal static class ValueReader
 {
-    // Operations up to this size are fetched with one read.
-    private const int WholeBytesMax = 2048;
+    // Operations up to this size are fetched with one read, because a second one costs more than their copy.
+    private const int WholeBytesMax = 32 << 10;
 
-    [SkipLocalsInit]
+    private const int StackBytesMax = 2048;
+
     public static ValueReadOutcome Read(
         ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now, bool mayBlock, ValuePin? pin = null)
     {
@@ -20,18 +21,9 @@ internal static class ValueReader
         // Copy only as much as fits in the caller's span.
         var wanted = Math.Min(value.Length, location.ValueLength(key.Length));
         var whole = headerBytes + key.Length + wanted;
-        if (whole <= WholeBytesMax)
-        {
-            Span<byte> buffer = stackalloc byte[whole];
-            if (!Fetch(files, location, 0, buffer, mayBlock, pin))
-                return Missing(mayBlock);
-            var outcome = Judge(buffer, location, key, now);
-            if (outcome == ValueReadOutcome.Copied)
-                buffer[(headerBytes + key.Length)..].CopyTo(value);
-            return outcome;
-        }
-
-        return ReadLarge(files, location, key, value[..wanted], now, mayBlock, pin);
+        return whole <= WholeBytesMax
+            ? ReadStart(files, location, key, value[..wanted], now, mayBlock, pin)
+            : ReadRange(files, location, key, 0, value, out _, now, mayBlock, pin);
     }
 
     /// <summary>Copies the key of a stored value, or as much of it as the span holds.</summary>
@@ -63,7 +55,7 @@ internal static class ValueReader
     {
         copied = 0;
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        var outcome = CheckHead(files, location, key, now, mayBlock, pin);
+        var outcome = ReadStart(files, location, key, [], now, mayBlock, pin);
         if (outcome != ValueReadOutcome.Copied)
             return outcome;
         var count = Math.Min(part.Length, Math.Max(0, location.ValueLength(key.Length) - offset));
@@ -74,38 +66,22 @@ internal static class ValueReader
         return ValueReadOutcome.Copied;
     }
 
+    /// <summary>One read for the header, the key, and the start of the value that fills <paramref name="value"/>.</summary>
     [SkipLocalsInit]
-    private static ValueReadOutcome CheckHead(
-        ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, long now, bool mayBlock, ValuePin? pin = null)
-    {
-        var headBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry) + key.Length;
-        if (location.Length < headBytes)
-            return ValueReadOutcome.AnotherKey;
-        byte[]? rented = null;
-        try
-        {
-            var head = headBytes <= WholeBytesMax
-                ? stackalloc byte[headBytes]
-                : (rented = ArrayPool<byte>.Shared.Rent(headBytes)).AsSpan(0, headBytes);
-            if (!Fetch(files, location, 0, head, mayBlock, pin))
-                return Missing(mayBlock);
-            return Judge(head, location, key, now);
-        }
-        finally
-        {
-            if (rented != null)
-                ArrayPool<byte>.Shared.Return(rented);
-        }
-    }
-
-    private static ValueReadOutcome ReadLarge(
+    private static ValueReadOutcome ReadStart(
         ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now, bool mayBlock, ValuePin? pin)
     {
-        var outcome = CheckHead(files, location, key, now, mayBlock, pin);
-        if (outcome != ValueReadOutcome.Copied)
-            return outcome;
-        var headBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry) + key.Length;
-        return Fetch(files, location, headBytes, value, mayBlock, pin) ? ValueReadOutcome.Copied : Missing(mayBlock);
+        var whole = KeyOperationFormat.HeaderBytes(location.HasExpiry) + key.Length + value.Length;
+        if (location.Length < whole)
+            return ValueReadOutcome.AnotherKey;
+        var rented = whole > StackBytesMax ? ArrayPool<byte>.Shared.Rent(whole) : null;
+        var buffer = rented is null ? stackalloc byte[whole] : rented.AsSpan(0, whole);
+        var outcome = Fetch(files, location, 0, buffer, mayBlock, pin) ? Judge(buffer, location, key, now) : Missing(mayBlock);
+        if (outcome == ValueReadOutcome.Copied)
+            buffer[^value.Length..].CopyTo(value);
+        if (rented is not null)
+            ArrayPool<byte>.Shared.Return(rented);
+        return outcome;
     }
 
     /// <summary>Returns Copied if the header and key at the start of <paramref name="head"/> match and the value has not expired.</summary>

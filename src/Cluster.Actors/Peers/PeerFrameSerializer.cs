@@ -13,13 +13,16 @@ public sealed class PeerFrameSerializer(ExtendedActorSystem system) : Serializer
 
     public override int Identifier => SerializerId;
 
+    /// <summary>Set by a transport that exchanges tickets too.</summary>
+    internal FrameTickets? Tickets { get; set; }
+
     public override string Manifest(object o) => FrameManifest;
 
     public override byte[] ToBinary(object obj) => obj is PeerFrame frame
-        ? frame.Bytes
+        ? Tickets?.Deposit(frame.Bytes) ?? frame.Bytes
         : throw new ArgumentException($"expected a {nameof(PeerFrame)}, got {obj.GetType()}");
 
     public override object FromBinary(byte[] bytes, string manifest) => manifest == FrameManifest
-        ? new PeerFrame(bytes)
+        ? new PeerFrame(Tickets is { } tickets && FrameTickets.IsTicket(bytes) ? tickets.Redeem(bytes) ?? [] : bytes)
         : throw new WireFormatException($"unknown peer frame manifest '{manifest}'");
 }

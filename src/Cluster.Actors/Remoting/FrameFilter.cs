@@ -13,7 +13,7 @@ internal static class FrameFilter
     private const int SelectionSerializer = 6;
 
     /// <summary>For each wrapper around a message. Akka caches the actor paths in it.</summary>
-    private const int WrapperBytesMax = 4096;
+    public const int WrapperBytesMax = 4096;
 
     private const int Varint = 0, Fixed64 = 1, Delimited = 2;
 
@@ -31,12 +31,23 @@ internal static class FrameFilter
         CheckPayload(Unwrap(envelope, field: 2), membership, isSelected: false);
     }
 
+    /// <summary>The bytes of a nested message; empty if it is absent.</summary>
+    public static ReadOnlySpan<byte> Field(ReadOnlySpan<byte> message, uint field) => Find(message, field, Delimited);
+
+    /// <summary>0 if none is named.</summary>
+    public static uint SerializerOf(ReadOnlySpan<byte> payload)
+    {
+        var serializer = Find(payload, field: 2, Varint);
+        return serializer.IsEmpty ? 0 : ReadVarint(ref serializer);
+    }
+
     private static void CheckPayload(ReadOnlySpan<byte> payload, MembershipGuard membership, bool isSelected)
     {
         var message = Unwrap(payload, field: 1);
-        var serializer = Find(payload, field: 2, Varint);
-        switch (ReadVarint(ref serializer))
+        switch (SerializerOf(payload))
         {
+            case PeerFrameSerializer.SerializerId when FrameTickets.IsTicket(message):
+                throw Damaged();
             case PeerFrameSerializer.SerializerId or ControlSerializer.SerializerId:
                 break;
             // A router's settings nest.

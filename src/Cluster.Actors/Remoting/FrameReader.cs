@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 using Akka.Remote.Transport;
+using Cluster.Actors.Peers;
 using Google.Protobuf;
 
 namespace Cluster.Actors.Remoting;
@@ -22,6 +23,7 @@ internal sealed class FrameReader
     private readonly Stream _stream;
     private readonly BufferBudget _budget;
     private readonly MembershipGuard _membership;
+    private readonly FrameTickets? _tickets;
     private readonly IHandleEventListener _listener;
     private readonly MessageDispatcher _dispatcher;
     private readonly Action<Exception?> _ended;
@@ -35,11 +37,11 @@ internal sealed class FrameReader
 
     /// <param name="ended">Called once, after the last frame. Null: the peer has closed the connection.</param>
     public FrameReader(
-        Stream stream, BufferBudget budget, MembershipGuard membership, IHandleEventListener listener, MessageDispatcher dispatcher,
-        Action<Exception?> ended)
+        Stream stream, BufferBudget budget, MembershipGuard membership, FrameTickets? tickets, IHandleEventListener listener,
+        MessageDispatcher dispatcher, Action<Exception?> ended)
     {
         (_stream, _budget, _membership, _listener, _dispatcher, _ended) = (stream, budget, membership, listener, dispatcher, ended);
-        _run = Run;
+        (_tickets, _run) = (tickets, Run);
     }
 
     public void Start() => _dispatcher.Schedule(_run);
@@ -96,8 +98,16 @@ internal sealed class FrameReader
         var frame = unread.Slice(sizeof(int), (int)length);
         FrameFilter.Check(frame, _membership);
         _start += sizeof(int) + frame.Length;
-        _listener.Notify(new InboundPayload(ByteString.CopyFrom(frame)));
+        _listener.Notify(new InboundPayload(ForRemoting(frame)));
         return true;
+    }
+
+    private ByteString ForRemoting(ReadOnlySpan<byte> frame)
+    {
+        var splice = new PayloadSplice(frame);
+        if (_tickets?.Takes(splice.Frame) != true) return ByteString.CopyFrom(frame);
+        byte[] ticket = _tickets.Deposit(splice.Frame.ToArray()), bytes = new byte[splice.BytesMaxWith(ticket.Length)];
+        return UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(^splice.Write(ticket, bytes).Length));
     }
 
     private void End(Exception? cause)

@@ -1,7 +1,9 @@
+using System.Buffers;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Remote.Transport;
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Peers;
 using Google.Protobuf;
 
 namespace Cluster.Actors.Remoting;
@@ -16,17 +18,30 @@ internal sealed class SocketAssociation : AssociationHandle
     private readonly Stream _stream;
     private readonly FrameWriter _writer;
     private readonly MembershipGuard _membership;
+    private readonly FrameTickets? _tickets;
 
-    public SocketAssociation(Address local, Address remote, Stream stream, MembershipGuard membership) : base(local, remote)
+    public SocketAssociation(Address local, Address remote, Stream stream, MembershipGuard membership, FrameTickets? tickets)
+        : base(local, remote)
     {
-        (_stream, _membership) = (stream, membership);
+        (_stream, _membership, _tickets) = (stream, membership, tickets);
         _writer = new FrameWriter(stream, End);
     }
 
     /// <summary>Always true: remoting would keep a refused frame, and all later ones, without a bound.</summary>
     public override bool Write(ByteString payload)
     {
-        if (!_writer.TryWrite(payload.Span)) End(new InvalidDataException("it does not read what is sent to it"));
+        var splice = new PayloadSplice(payload.Span);
+        if (_tickets is null || !FrameTickets.IsTicket(splice.Frame))
+        {
+            Send(payload.Span);
+        }
+        else if (_tickets.Redeem(splice.Frame) is { } frame)
+        {
+            byte[] buffer = ArrayPool<byte>.Shared.Rent(splice.BytesMaxWith(frame.Length));
+            Send(splice.Write(frame, buffer));
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+
         return true;
     }
 
@@ -51,11 +66,16 @@ internal sealed class SocketAssociation : AssociationHandle
     {
         await AsyncSignal.AfterAsync(ReadHandlerSource.Task).ConfigureAwait(false);
         var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
-        new FrameReader(_stream, budget, _membership, listener, dispatcher, cause =>
+        new FrameReader(_stream, budget, _membership, _tickets, listener, dispatcher, cause =>
         {
             End(cause);
             listener.Notify(new Disassociated(DisassociateInfo.Unknown));
         }).Start();
+    }
+
+    private void Send(ReadOnlySpan<byte> frame)
+    {
+        if (!_writer.TryWrite(frame)) End(new InvalidDataException("it does not read what is sent to it"));
     }
 
     private void Close()

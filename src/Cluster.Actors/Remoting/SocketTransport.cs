@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Cluster.Actors.Dispatch;
+using Cluster.Actors.Peers;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Remoting;
@@ -45,6 +46,7 @@ public sealed class SocketTransport : Transport
     private readonly HashSet<Address> _unanswered = [];
 
     private IDisposable? _loops;
+    private FrameTickets? _tickets;
     private Socket? _listener;
     private Address _address = Address.AllSystems;
     private int _associations;
@@ -74,6 +76,10 @@ public sealed class SocketTransport : Transport
     {
         _listener = await _sockets.ListenAsync().ConfigureAwait(false);
         _loops = EventLoops.Acquire();
+        // Another transport would send the tickets.
+        if (System.Settings.Config.GetStringList("akka.remote.enabled-transports").Count == 1
+            && System.Serialization.FindSerializerForType(typeof(PeerFrame)) is PeerFrameSerializer serializer)
+            _tickets = serializer.Tickets ??= new(_settings.FrameBytesMax - 4 * FrameFilter.WrapperBytesMax, TimeProvider.System);
         int port = _settings.PublicPort > 0 ? _settings.PublicPort : ((IPEndPoint)_listener.LocalEndPoint!).Port;
         _address = AddressOf(_settings.PublicHost, port);
         var remoting = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -226,7 +232,8 @@ public sealed class SocketTransport : Transport
     private SocketAssociation Serve(LoopStream socket, Stream stream, Address remote)
     {
         socket.StaysOnLoop = true;
-        var association = new SocketAssociation(_address, remote, stream, new MembershipGuard(System.Serialization, TimeProvider.System));
+        var membership = new MembershipGuard(System.Serialization, TimeProvider.System);
+        var association = new SocketAssociation(_address, remote, stream, membership, _tickets);
         _ = RunAsync();
         return association;
 

@@ -28,4 +28,28 @@ public class MessageTests : RemotePair
         echo.Tell(Numbered(1), TestActor);
         ExpectMsg(Numbered(1), Limit);
     }
+
+    [Fact]
+    public async Task Peer_frames_of_any_size_pass_remoting_unchanged_and_in_order()
+    {
+        var far = StartOther();
+        far.ActorOf(Props.Create<Echo>(), "echo");
+        Select(far, "/user/echo").Tell(Numbered(1), TestActor);
+        await ExpectMsgAsync(Numbered(1), Limit);
+        var echo = LastSender;
+        var random = new Random(3);
+        List<byte[]> frames = [.. Enumerable.Range(0, 400).Select(_ => Frame(random.Next(2 << random.Next(17)))), Frame(3 << 20)];
+
+        foreach (byte[] frame in frames) echo.Tell(new PeerFrame(frame), TestActor);
+
+        foreach (byte[] frame in frames) Assert.True((await ExpectMsgAsync<PeerFrame>(Limit)).Bytes.AsSpan().SequenceEqual(frame));
+
+        byte[] Frame(int bytes)
+        {
+            byte[] frame = new byte[1 + bytes];
+            random.NextBytes(frame);
+            frame[0] = PeerFrame.FormatVersion;
+            return frame;
+        }
+    }
 }

@@ -31,6 +31,7 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         ["PoisonPill"] = Framed(Envelope(Selected(Payload(16, [])))),
         ["nested selections"] = Framed(Envelope(Selected(Selected(Payload(PeerFrameSerializer.SerializerId, [1]))))),
         ["a second serializer"] = Framed(Envelope([.. Payload(PeerFrameSerializer.SerializerId, [1]), 0x10, 3])),
+        ["a ticket"] = Framed(Envelope(Payload(PeerFrameSerializer.SerializerId, new byte[FrameTickets.TicketBytes]))),
         ["a huge path"] = Framed(Envelope(Payload(PeerFrameSerializer.SerializerId, [1]), pathBytes: 100_000)),
         ["damaged gossip"] = Framed(Envelope(Membership("Akka.Cluster.GossipEnvelope, Akka.Cluster", [0xFF, 0xFF]))),
         ["an unknown membership message"] = Framed(Envelope(Selected(Membership("System.Object", [])))),
@@ -266,7 +267,10 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
     private async Task ArrivesAsync(byte[] frame)
     {
         var arrived = Assert.IsType<InboundPayload>(await _events.Reader.ReadAsync(Patience));
-        Assert.True(arrived.Payload.Span.SequenceEqual(frame));
+        var splice = new PayloadSplice(arrived.Payload.Span);
+        var serializer = (PeerFrameSerializer)_system.Serialization.FindSerializerForType(typeof(PeerFrame));
+        var carried = (PeerFrame)serializer.FromBinary(splice.Frame.ToArray(), serializer.Manifest(frame));
+        Assert.True(splice.Write(carried.Bytes, new byte[splice.BytesMaxWith(carried.Bytes.Length)]).SequenceEqual(frame));
     }
 
     private async Task<NetworkStream> ConnectAsync(ReadOnlyMemory<byte> greeting)

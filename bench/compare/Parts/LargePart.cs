@@ -11,11 +11,30 @@ internal static class LargePart
     /// <summary>That work on the large data set.</summary>
     public static Work On(Work work, Options options) => work with { Keys = options.Megabytes * 1000, ValueBytes = ValueBytes };
 
+    /// <summary>One key for all clients, values of 16 kB, and a sorted set that grows. <see cref="Run"/> adds its first reads.</summary>
+    public static void RunOther(Session session, Contender[] contenders, Results results)
+    {
+        int megabytes = session.Options.Megabytes;
+        Work Wide(Work work) => work with { Name = $"{work.Name} of 16 kB", Keys = 20 * megabytes, ValueBytes = 16 * ValueBytes };
+        var works = session.Selected(new Work("INCR of one key", "INCR counter", Expected.Integer), Wide(Work.Set), Wide(Work.Get));
+        if (works.Contains(Wide(Work.Get))) session.Fill(contenders, Wide(Work.Set));
+        results.Other = session.Rounds(contenders, works);
+        Work growth = new($"ZADD of {600 * megabytes:N0} new members", "ZADD growing ? #", Expected.Integer);
+        foreach (var work in session.Selected(growth with { Keys = 600 * megabytes, IsFill = true }))
+            foreach (var contender in contenders) session.Once(contender, work, results.Other);
+    }
+
     public static void Run(Session session, Contender[] contenders, Results results)
     {
         Work Large(Work work) => On(work.Pipelined(), session.Options);
         var (reads, writes) = (session.Selected(Large(Work.Get)), session.Selected(Large(Work.Set)));
-        if (reads is not [] || writes is not []) session.Fill(contenders, Large(Work.Set));
+        foreach (var contender in reads is [] && writes is [] ? [] : contenders)
+        {
+            session.Fill([contender], Large(Work.Set));
+            if (results.Other is not { } other) continue;
+            foreach (var first in reads) session.Once(contender, first with { Name = $"first {first.Name} of 1 kB" }, other);
+        }
+
         // The system may have dropped the first server's files from memory while the others were filled.
         for (int pass = 0; pass < 2 && reads is [var read]; pass++) session.Fill(contenders, read);
         if (reads is not []) results.Large = session.Rounds(contenders, reads);

@@ -19,6 +19,7 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
             new(Names.Valkey, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey())),
         ];
         if (_options.Has("one")) Small(plain);
+        if (_options.Has("large")) LargePart.RunOther(session, plain, results);
         if (_options.Has("large")) LargePart.Run(session, plain, results);
         if (_options.Has("types")) TypesPart.Run(session, plain, results);
     }
@@ -32,6 +33,7 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
         Contender[] secure =
         [
             Node(Names.Tls(Names.Cluster), _options.Program, usesTls: true),
+            .. _options.Before is { } before ? (Contender[])[Node(Names.Before(Names.Tls(Names.Cluster)), before, usesTls: true)] : [],
             new(Names.Tls(Names.Valkey), session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(usesTls: true))),
             new(Names.Tls(Names.Garnet), session.Start(Launcher.GarnetProgram, () => launcher.Garnet(usesTls: true))),
         ];

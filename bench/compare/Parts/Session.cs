@@ -79,6 +79,12 @@ internal sealed class Session(Options options)
         return figures;
     }
 
+    /// <summary>One measurement without a warm-up, for work that changes what a second one would find.</summary>
+    public void Once(Contender contender, Work work, Figures figures)
+    {
+        if (Run(contender, work, 2 * options.Round, ShortRest) is { } sample) figures.Add(contender.Name, work, sample);
+    }
+
     public void Warm(Contender[] contenders, Work[] works)
     {
         foreach (var contender in contenders)

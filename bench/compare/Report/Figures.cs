@@ -9,12 +9,17 @@ internal sealed class Figures(string[] servers, Work[] works)
 
     public string[] Servers => servers;
 
-    public Work[] Works => works;
+    /// <summary>Those that were named at first, and then any others that were measured.</summary>
+    public Work[] Works { get; private set; } = works;
 
     /// <summary>What one operation costs on all processes of a server, by the name of the count.</summary>
     public Dictionary<(string Server, string Work), Dictionary<string, double>> Counts { get; } = [];
 
-    public void Add(string server, Work work, Sample sample) => _samples.Add((server, work.Name, sample));
+    public void Add(string server, Work work, Sample sample)
+    {
+        if (!Works.Contains(work)) Works = [.. Works, work];
+        _samples.Add((server, work.Name, sample));
+    }
 
     public Sample[] Of(string server, Work work) =>
         [.. _samples.Where(entry => entry.Server == server && entry.Work == work.Name).Select(entry => entry.Sample)];

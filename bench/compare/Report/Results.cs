@@ -9,6 +9,8 @@ internal sealed class Results
 
     public Figures? Large { get; set; }
 
+    public Figures? Other { get; set; }
+
     public Dictionary<string, (Sample Sample, string Compacted)?>? Lasting { get; set; }
 
     public Figures? Types { get; set; }

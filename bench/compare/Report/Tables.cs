@@ -15,6 +15,7 @@ internal static class Tables
         if (options.IsWhole) yield return ("summary", Summary(results, options));
         if (results.One is { } one) yield return ("one", ByServer(one));
         if (results.Large is { } large) yield return ("large", ByServer(large));
+        if (results.Other is { Works.Length: > 0 } other) yield return ("other", ByWork(other));
         if (results.Lasting is { } lasting) yield return ("lasting", Lasting(lasting));
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));

@@ -13,7 +13,7 @@ internal sealed record Column(string Name, string? DeclaredType, string? Table, 
 
 /// <param name="Changes">Null for a query.</param>
 /// <param name="Buffer">Holds the rows of all results of its command.</param>
-/// <param name="Snapshot">Names the state that it shows. Null if its reader would keep none on a file.</param>
+/// <param name="Snapshot">Names the state that it shows. Null if its reader would keep none on a file; empty if a later one.</param>
 internal sealed record StatementResult(
     Column[] Columns, IEnumerable<object[]> Rows, long? Changes, RowBuffer? Buffer = null, bool IsLocal = false, string? Snapshot = null);
 
@@ -179,7 +179,8 @@ internal static class Hrana
             : [.. result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray())];
         bool isQuery = columns.Length > 0 && result.GetProperty("is_readonly").GetBoolean();
         long? changes = isQuery ? null : result.GetProperty("affected_row_count").GetInt64();
-        return new(columns, rows, changes, body, Snapshot: result.TryGetProperty("has_snapshot", out _) ? snapshot : null);
+        snapshot = !result.TryGetProperty("has_snapshot", out var has) ? null : has.GetBoolean() ? snapshot : "";
+        return new(columns, rows, changes, body, Snapshot: snapshot);
     }
 
     private static object ReadValue(JsonElement value) => value.Text("type") switch

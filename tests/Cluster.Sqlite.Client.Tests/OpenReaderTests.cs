@@ -20,7 +20,10 @@ public sealed class OpenReaderTests(TestNode node)
     private const string Cause = "a reader of this connection is open", Strict = ";Strict Readers=true";
 
     private static readonly string[] Readers =
-        [Items, Items, Items, "VALUES(1), (2)", Items + " WHERE id > 3", "SELECT id FROM items, s LIMIT 1"];
+    [
+        Items, Items, Items, "VALUES(1), (2)", Items + " WHERE id > 3", "SELECT id FROM items, s LIMIT 1", "SELECT * FROM s LIMIT 1",
+        "SELECT count(*) FROM s",
+    ];
 
     private static readonly string[] Commands =
     [
@@ -73,6 +76,25 @@ public sealed class OpenReaderTests(TestNode node)
             var error = Assert.Throws<ClusterSqliteException>(() => db.Execute(sql));
             Assert.Equal((SQLITE_BUSY_SNAPSHOT, false, false), (error.SqliteExtendedErrorCode, error.IsTransient, error.IsOutcomeUnknown));
             Assert.Contains(Cause, error.Message);
+        }
+    }
+
+    [Fact]
+    public void A_reader_of_temporary_tables_keeps_the_snapshot_of_the_first_command_that_reads_the_database()
+    {
+        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
+        db.Execute(Schema + "; CREATE TEMP TABLE s AS SELECT 1");
+
+        // In the second round the provider knows the query, and has it held from its start.
+        foreach (int expected in (int[])[2, 4])
+        {
+            using var reader = db.ExecuteReader("SELECT * FROM s");
+            Assert.Equal(1, db.ExecuteScalar<int>("SELECT count(*) FROM s"));
+            other.Execute(Increment);
+            Assert.Equal(expected, db.ExecuteScalar<int>(Value));
+            other.Execute(Increment);
+            Assert.Equal(expected, db.ExecuteScalar<int>(Value));
+            Assert.Equal(SQLITE_BUSY_SNAPSHOT, Assert.Throws<ClusterSqliteException>(() => db.Execute(Increment)).SqliteExtendedErrorCode);
         }
     }
 

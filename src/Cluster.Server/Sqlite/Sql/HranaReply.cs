@@ -7,9 +7,9 @@ namespace Cluster.Server.Sqlite.Sql;
 
 internal sealed record SqlColumn(string Name, string? DeclaredType, string? Table, string? Origin);
 
-/// <param name="HasSnapshot">On a file, its reader would keep a read transaction until the last row.</param>
+/// <param name="HasSnapshot">Null unless its reader would keep a read transaction on a file. False if that has not begun yet.</param>
 internal sealed record StatementResult(
-    SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly, bool HasSnapshot);
+    SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly, bool? HasSnapshot);
 
 internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly);
 
@@ -109,7 +109,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 List("cols", result.Columns, Value);
                 if (results.IsPacked) List("packed_rows", [result.Rows.Start, result.Rows.End], json.WriteNumberValue);
                 else List("rows", [result.Rows], Rows);
-                if (results.IsPacked && result.HasSnapshot) json.WriteBoolean("has_snapshot", true);
+                if (results.IsPacked && result.HasSnapshot is { } has) json.WriteBoolean("has_snapshot", has);
                 Counts(result);
                 break;
             case StatementException error:

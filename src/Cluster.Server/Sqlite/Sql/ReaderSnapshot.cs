@@ -16,6 +16,7 @@ internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db
 
     private sqlite3_stmt? _held;
     private long _deadline;
+    private string _schema = "main";
 
     public uint? State { get; set; }
 
@@ -24,20 +25,18 @@ internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db
     public bool IsOverdue => SqlLimits.IsPast(_deadline) && connection.IsAutocommit;
 
     /// <summary>The connection has a read transaction on the database, for whichever reason.</summary>
-    public bool IsReading
-    {
-        get
-        {
-            fixed (byte* name = "main"u8) return TransactionState(db.DangerousGetHandle(), name) > 0;
-        }
-    }
+    public bool IsReading => HasTransaction("main"u8);
 
-    /// <summary>False, and without effect, if the file has left the state of that name. Null takes any state.</summary>
+    public bool IsReadingTemporary => HasTransaction("temp"u8);
+
+    /// <summary>False, and without effect, if the file has left the state of that name.</summary>
+    /// <param name="name">Null or empty if the client has read none yet. The first statement that reads the database then sets it.</param>
     public bool TryHold(string? name, FileStates states, TimeSpan limit)
     {
         bool wasReading = IsReading;
-        (_held, _deadline) = (connection.BeginReading(), SqlLimits.After(limit));
-        if (wasReading || name is null) return true;
+        _schema = name is "" || (name is null && connection.HasUsedTemporary) ? "temp" : "main";
+        (_held, _deadline) = (connection.BeginReading(_schema), SqlLimits.After(limit));
+        if (wasReading || name is null or "") return true;
         if (states.Current is { } now && states.IsNamed(now, name)) State = now;
         else Release();
         return IsHeld;
@@ -50,9 +49,14 @@ internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db
         if (begins) connection.Ask("BEGIN");
         Release();
         work();
-        if (wasHeld) _held = connection.BeginReading();
+        if (wasHeld) _held = connection.BeginReading(_schema);
         if (begins) connection.Ask("COMMIT");
     }
 
     public void Release() => Interlocked.Exchange(ref _held, null)?.Dispose();
+
+    private bool HasTransaction(ReadOnlySpan<byte> schema)
+    {
+        fixed (byte* name = schema) return TransactionState(db.DangerousGetHandle(), name) > 0;
+    }
 }

@@ -63,7 +63,7 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         }
 
         IsBound |= action == SQLITE_READ && SqlRules.Is(first, "pragma_data_version");
-        ReadsTable |= action is SQLITE_READ or SQLITE_PRAGMA && !isTemporary;
+        ReadsTable |= action is SQLITE_READ or SQLITE_PRAGMA;
         HasUsedTemporary |= isTemporary && action != SQLITE_READ;
         if (action is SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE) IsTemporary = isTemporary && IsTemporary != false;
         CreatesView |= action is SQLITE_CREATE_VIEW or SQLITE_CREATE_TEMP_VIEW;

@@ -76,6 +76,8 @@ internal sealed class SqlConnection : IDisposable
 
     public StreamState State => _authorizer.State;
 
+    public bool HasUsedTemporary => _authorizer.HasUsedTemporary;
+
     /// <summary>It must not serve another stream.</summary>
     public bool IsRetired { get => field || _authorizer.HasUsedTemporary || _functions.HasReplacedPatterns; set; }
 
@@ -172,10 +174,11 @@ internal sealed class SqlConnection : IDisposable
     }
 
     /// <summary>The read transaction lasts at least until the result is disposed.</summary>
-    public sqlite3_stmt BeginReading()
+    public sqlite3_stmt BeginReading(string schema)
     {
         _authorizer.IsOwnSql = true;
-        bool hasRow = sqlite3_prepare_v2(_db, "PRAGMA schema_version", out var handle) == SQLITE_OK && sqlite3_step(handle) == SQLITE_ROW;
+        bool hasRow = sqlite3_prepare_v2(_db, $"PRAGMA {schema}.schema_version", out var handle) == SQLITE_OK
+            && sqlite3_step(handle) == SQLITE_ROW;
         _authorizer.IsOwnSql = false;
         if (hasRow) return handle;
         using (handle) throw Error();
@@ -231,7 +234,8 @@ internal sealed class SqlConnection : IDisposable
                 return null;
             }
 
-            bool holds = code == SQLITE_ROW && _authorizer.ReadsTable && Snapshot.IsReading;
+            bool isReader = code == SQLITE_ROW && _authorizer.ReadsTable;
+            bool? holds = isReader && (Snapshot.IsReading || Snapshot.IsReadingTemporary) ? Snapshot.IsReading : null;
             bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
             for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
                 if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);

@@ -20,6 +20,8 @@ namespace Cluster.Sqlite.Capture;
 /// </summary>
 internal sealed class DatabaseCapture : IDisposable
 {
+    private const string Advice = "Check the database, and restore an earlier transaction if it is wrong";
+
     /// <summary>A TRUNCATE checkpoint blocks writers while it waits. If a writer got in first, it waits for the pin in vain.</summary>
     private static readonly TimeSpan TruncateTimeout = TimeSpan.FromMilliseconds(100);
 
@@ -339,7 +341,7 @@ internal sealed class DatabaseCapture : IDisposable
     {
         if (_position is not { } last) return FullCopy("there is no earlier position");
         if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
-        if (_isModified) return FullCopy("the database file was modified outside SQLite"); // I5
+        if (_isModified) return FullCopy($"the database file was modified outside SQLite. {Advice}"); // I5
         if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
             throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");
 
@@ -359,7 +361,7 @@ internal sealed class DatabaseCapture : IDisposable
         }
 
         if (isProtected && audit && !_audit.MatchesNext(settled, ModifiedAt)) // I5
-            return FullCopy("the database file was damaged, or modified outside SQLite");
+            return FullCopy($"the database file was damaged, or modified outside SQLite. The last syncs may restore wrongly. {Advice}");
         _position = last with { Frames = after };
         return after == _index.Frames ? null : ChangeOf(_spare, after, last.Pages, null);
     }

@@ -95,6 +95,18 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
     }
 
     [Fact]
+    public async Task The_warning_about_a_copy_that_is_found_late_says_what_is_in_doubt_and_what_to_do()
+    {
+        var log = new WarningSignal();
+        await using var replicator = await StartAsync(Manual with { Logger = log });
+        await WriteAsync(replicator);
+        Database.Run("PRAGMA wal_checkpoint");
+        Overwrite("UPDATE t SET v = zeroblob(3000)");
+        await WriteAsync(replicator);
+        Assert.Contains("may restore wrongly. Check the database", await log.Warned.WaitAsync(LiveDatabase.Patience));
+    }
+
+    [Fact]
     public async Task A_copy_that_is_made_between_two_runs_is_replicated_whole()
     {
         await using (var first = await StartAsync()) await WriteAsync(first, 2);

@@ -4,9 +4,9 @@ namespace Cluster.Sqlite.Tests;
 
 internal sealed class WarningSignal : ILogger
 {
-    private readonly TaskCompletionSource _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _warned = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public Task Warned => _warned.Task;
+    public Task<string> Warned => _warned.Task;
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
@@ -16,6 +16,6 @@ internal sealed class WarningSignal : ILogger
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        if (logLevel == LogLevel.Warning) _warned.TrySetResult();
+        if (logLevel == LogLevel.Warning) _warned.TrySetResult(formatter(state, exception));
     }
 }

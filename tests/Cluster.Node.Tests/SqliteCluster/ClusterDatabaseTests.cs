@@ -227,6 +227,24 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_replica_file_that_must_be_rewritten_names_its_open_connections_as_the_problem_and_follows_once_they_close()
+    {
+        await using var node = new TestDatabase(Log);
+        File.WriteAllBytes(node.Database.ReplicaPath, []);
+        Run(node.Database.ReplicaPath, "PRAGMA page_size=8192", "PRAGMA journal_mode=wal", Table, "INSERT INTO t VALUES('old')");
+        using (var reader = SqliteConnection.Open(node.Database.ReplicaPath, Patience))
+        {
+            Assert.Equal("old", reader.Execute(Values));
+            Run((await node.TakeOverAsync()).Path, Table, "INSERT INTO t VALUES('new')");
+            await node.Database.Writer!.SyncAsync();
+            await node.UntilAsync(() => node.Database.Problem?.Contains("close its connections", StringComparison.Ordinal) == true);
+            Assert.Equal("old", reader.Execute(Values));
+        }
+
+        Assert.Equal("new", await node.QueryReplicaAsync(await node.Database.Writer.SyncAsync(), Values));
+    }
+
+    [Fact]
     public async Task A_file_that_is_copied_over_the_writer_file_ends_the_lease_and_changes_nothing()
     {
         await using TestDatabase first = new(Log), second = new(Log);

@@ -256,6 +256,16 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "2")]
+    public async Task A_function_that_cannot_be_stopped_reports_the_limit_when_it_returns_and_commits_nothing()
+    {
+        await StartAsync(Patient with { Statement = Short });
+        string wide = JsonSerializer.Serialize(Enumerable.Range(0, 20_000).ToDictionary(i => i));
+        Assert.Equal("STATEMENT_TIMEOUT", await RunAsync($"INSERT INTO t VALUES(json_patch('{wide}', '{wide}') IS NULL)"));
+        Assert.Equal("0", Run(_writer.Path, Count));
+    }
+
+    [Fact]
     public async Task Writers_get_their_turns_in_order()
     {
         var turn = new WriteTurn();

@@ -104,6 +104,21 @@ public sealed class DatabaseCopyTests : IDisposable
         source.AssertEquals(old.Path);
     }
 
+    [Fact]
+    public void Another_page_size_is_refused_while_a_connection_is_open_and_applied_once_that_is_closed()
+    {
+        using LiveDatabase source = new(), old = new(8192);
+        source.Insert(5);
+        old.Insert(9);
+        using var capture = DatabaseCapture.Open(source.Path, TimeSpan.Zero, _checksums);
+        using var copy = new DatabaseCopy(old.Path);
+        Assert.Contains("close its connections", Assert.Throws<IOException>(() => Ship(capture, copy)).Message);
+        Assert.Equal("9", old.Run("SELECT count(*) FROM t"));
+        old.Close();
+        Ship(capture, copy);
+        source.AssertEquals(old.Path);
+    }
+
     private static void Ship(DatabaseCapture capture, DatabaseCopy copy) => Assert.True(capture.Capture(change =>
     {
         using var file = new MemoryStream();

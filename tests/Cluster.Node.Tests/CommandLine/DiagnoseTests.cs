@@ -1,5 +1,7 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Runtime.Versioning;
+using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Http;
@@ -7,6 +9,7 @@ using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Http.ConsoleRoutes;
 using Cluster.Server.Http.Health;
 using Cluster.Server.Http.Overview;
+using Cluster.Server.Http.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -54,6 +57,30 @@ public sealed class DiagnoseTests
 
         Assert.Equal(2, await ClusterProgram.RunAsync(["diagnose", path, "--at", at], output, output));
         Assert.Equal(content, await File.ReadAllBytesAsync(path));
+    }
+
+    [Theory]
+    [InlineData(true, 0, "missing: /api/diagnosis: the server at 127.0.0.1:PORT runs an older release, which cannot send this part")]
+    [InlineData(false, 2, "the server at 127.0.0.1:PORT is no node")]
+    public async Task A_node_without_the_route_is_called_an_older_release(bool isNode, int code, string expected)
+    {
+        using var folder = new TemporaryFolder();
+        int port = Scenarios.Harness.Ports.Take();
+        using var server = new HttpListener { Prefixes = { $"http://127.0.0.1:{port}/" } };
+        server.Start();
+        var output = new StringWriter();
+        var verb = ClusterProgram.RunAsync(["diagnose", $"{folder.Path}/report.json", "--at", $"127.0.0.1:{port}"], output, output);
+        while (server.GetContextAsync() is var next && await Task.WhenAny(verb, next) == next)
+        {
+            var exchange = await next;
+            bool isKnown = isNode && exchange.Request.RawUrl == "/api/topology";
+            exchange.Response.StatusCode = isKnown ? 200 : 404;
+            string body = isKnown ? ApiJson.Indented(TopologyDocument.Of(TopologyView.Empty)) : "not found\n";
+            exchange.Response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
+        }
+
+        Assert.Equal(code, await verb);
+        Assert.Contains(expected.Replace("PORT", $"{port}"), output.ToString());
     }
 
     [Fact]

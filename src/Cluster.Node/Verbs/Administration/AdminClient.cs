@@ -33,8 +33,10 @@ internal static class AdminClient
     /// <summary>Where the routes begin. A path counts only as a proxy's prefix, which ends in a slash.</summary>
     public static Uri RootOf(string address) => new(UrlOf(address), address.EndsWith('/') ? "." : "/");
 
+    /// <param name="ifAbsent">What it means if the server has no such route.</param>
     /// <exception cref="ApiErrorException">The node has sent an error in place of the document.</exception>
-    public static async Task<T> AskAsync<T>(Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation)
+    public static async Task<T> AskAsync<T>(
+        Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation, string? ifAbsent = null)
     {
         using var client = OpenHttp(node, patience, followsRedirects: true);
         try
@@ -50,7 +52,8 @@ internal static class AdminClient
                     Refusal($"needs credentials, and HTTP's Basic scheme cannot carry the colon in {UserVariable}: use another name"),
                 HttpStatusCode.Unauthorized =>
                     Refusal($"needs a valid {UserVariable} and {PasswordVariable}, or the cluster's shared secret in {SecretVariable}"),
-                HttpStatusCode.NotFound => Refusal("is no node, or one of an older release, for which `cluster placement` lists the nodes"),
+                HttpStatusCode.NotFound =>
+                    Refusal(ifAbsent ?? "is no node, or one of an older release, for which `cluster placement` lists the nodes"),
                 _ when body is [(byte)'{', ..] => new ApiErrorException(ApiJson.Read<ApiError>(body).Error),
                 var status => Refusal($"answers HTTP {(int)status}: {ErrorOf(body)}"),
             };

@@ -21,6 +21,8 @@ internal sealed record Diagnosis(
 /// </summary>
 internal static class DiagnoseVerb
 {
+    private const string TooOld = "runs an older release, which cannot send this part: name an upgraded node with --at, if there is one";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>Their texts have only the product's own words, and names of nodes and slots. Others may quote an error or a URL.</summary>
@@ -67,11 +69,12 @@ internal static class DiagnoseVerb
     {
         List<(string Route, string Cause)> failures = [];
         var (topology, overview, day, details) = (
-            AskAsync<TopologyDocument>("/api/topology"), AskAsync<OverviewDocument>("/api/overview?seconds=300"),
+            AskAsync<TopologyDocument>("/api/topology", ifAbsent: null), AskAsync<OverviewDocument>("/api/overview?seconds=300"),
             AskAsync<OverviewDocument>("/api/overview?seconds=86400&step=300"), AskAsync<DiagnosisDocument>(DiagnosisGatherer.Path));
         await Task.WhenAll(topology, overview, day, details).ConfigureAwait(false);
         var (map, now, past, nodes) = (topology.Result, overview.Result, day.Result, details.Result);
-        if (map is null && now is null && past is null && nodes is null) throw new NodeRefusedException(failures[0].Cause);
+        if (map is null && now is null && past is null && nodes is null)
+            throw new NodeRefusedException(failures.Find(failure => failure.Route == "/api/topology").Cause);
         string[] missing =
         [
             .. failures.Select(failure => $"{failure.Route}: {failure.Cause}").Order(StringComparer.Ordinal),
@@ -82,12 +85,12 @@ internal static class DiagnoseVerb
             Release.Version, DateTime.UtcNow, missing, map, now is null ? null : WithoutData(now),
             past?.Nodes.Where(row => row.Usage is not null).ToDictionary(row => row.Name, row => row.Usage!.Samples), nodes?.Nodes);
 
-        async Task<T?> AskAsync<T>(string route)
+        async Task<T?> AskAsync<T>(string route, string? ifAbsent = TooOld)
             where T : class
         {
             try
             {
-                return await AdminClient.AskAsync<T>(node, HttpMethod.Get, route, Patience, cancellation).ConfigureAwait(false);
+                return await AdminClient.AskAsync<T>(node, HttpMethod.Get, route, Patience, cancellation, ifAbsent).ConfigureAwait(false);
             }
             catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
             {

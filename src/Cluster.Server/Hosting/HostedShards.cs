@@ -92,6 +92,9 @@ internal sealed class HostedShards : NodeShards
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
 
+    /// <inheritdoc cref="ShardServices.IsMoveForced"/>
+    public Func<bool> IsMoveForced { get; init; } = static () => false;
+
     /// <inheritdoc cref="ShardServices.ReportedEpoch"/>
     public Func<Guid, long, long?> ReportedEpoch { get; init; } = static (_, _) => 0;
 
@@ -118,6 +121,7 @@ internal sealed class HostedShards : NodeShards
             Settings = _shardSettings,
             Peers = peers,
             HasSuccessor = HasSuccessor,
+            IsMoveForced = IsMoveForced,
             ReportedEpoch = ReportedEpoch,
             Parking = (peers as NodePeers)?.Parking,
             Router = Router,

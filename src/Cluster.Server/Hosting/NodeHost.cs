@@ -358,6 +358,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
             RequiredLevel = () => (_node!.Topology?.Content ?? topology).RequiredLevel,
             HasSuccessor = () => !_stopping,
+            IsMoveForced = () => _node!.Topology?.Content.Layout is { IsForced: true, Map.IsMoving: true },
             ReportedEpoch = _node!.Members.EpochOf,
         };
         shards.Adopt(topology.Map);

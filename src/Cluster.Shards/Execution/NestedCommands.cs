@@ -29,10 +29,11 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     /// <summary>The command was interrupted, because its script or function has not come from the first shard yet.</summary>
     public bool AwaitsCode { get; set; }
 
-    public bool IsReviewed => Move is { Phase: MovePhase.Moving };
+    public bool IsReviewed => (staged.IsReadOnly ? Move?.Committed : Move?.Phase) == MovePhase.Moving;
 
     /// <summary>The running command needs those keys, which it may not have declared.</summary>
-    public void Review(KeyRange keys, ReadOnlySpan<byte> key) => Move?.Review(ref _reviewed, keys, key);
+    public void Review(KeyRange keys, ReadOnlySpan<byte> key, bool needsAll = true) =>
+        Move?.Review(ref _reviewed, keys, key, needsAll, staged.IsReadOnly);
 
     /// <summary>A client's command begins. Those in a transaction or script run in its shard, whatever their own keys are.</summary>
     public void Begin(CommandBatch batch, int index) => _reviewed = new ReviewedCommand(batch, index);
@@ -66,7 +67,9 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
         staged.Events.BeginCommand();
         staged.Accesses.BeginCommand(command.Access);
         if (command.IsWrite) staged.Keyspace.RefusesData = false;
+        int selected = staged.Database;
         CommandCall.Run(command, arguments, staged.Keyspace, protocol, reply);
+        if (staged.Database != selected) Review(KeyRange.OfDatabase(staged.Database), key: default, needsAll: false);
     }
 
     public void Publish(ref CommandCall call)

@@ -29,7 +29,10 @@ internal sealed class ReplicaParts
         Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
         Throttle = new WriteThrottle(context, new WriteCredit(services.Settings, services.Transfers.BacklogShares), options.WalKeepBytes);
         var gate = new DataGate(store, shard, services.Directory.Shares);
-        MoveGate = new MoveGate(shard, store, services.Router) { NamesKeys = services.AllowsLevel8 };
+        MoveGate = new MoveGate(shard, store, services.Router)
+        {
+            NamesKeys = services.AllowsLevel8, AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
+        };
         var appender = new BatchAppender(
             store, services.Hybrid, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
         {

@@ -59,6 +59,9 @@ public sealed record ShardServices
     /// <summary>Whether some node may be at level 8 already, although this one has not learned that (M9). Thread-safe.</summary>
     internal Func<bool> ExpectsLevel8 { get; init; } = static () => true;
 
+    /// <summary>Whether the move under way ignores objections. Thread-safe.</summary>
+    internal Func<bool> IsMoveForced { get; init; } = static () => false;
+
     /// <summary>The epoch of a node's last report, if that came since the given time. Thread-safe.</summary>
     internal Func<Guid, long, long?> ReportedEpoch { get; init; } = static (_, _) => 0;
 

@@ -27,7 +27,7 @@ internal sealed class LocalReads(
     /// <summary>On a leader, a read with a staleness bound is evaluated like any other read.</summary>
     public bool Serves(CommandBatch batch) =>
         batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
-        && ((freshness.IsComplete && move.ServesCommitted && !GoesToReview(batch)) || batch.IsAdministrative);
+        && ((freshness.IsComplete && move.ServesCommitted && !move.NeedsReview(batch)) || batch.IsAdministrative);
 
     /// <summary>Returns false if the batch needs the leader after all.</summary>
     public bool TryRead(CommandBatch batch, ValueFetch? heads = null)
@@ -39,9 +39,6 @@ internal sealed class LocalReads(
         else RejectStale(batch, context.Clock.Now);
         return true;
     }
-
-    /// <summary>Without a leader the move cannot go on either, and the next one begins its review again.</summary>
-    private bool GoesToReview(CommandBatch batch) => move.NeedsReview(batch) && context.Cell.Leadership.Leader is not null;
 
     private bool TryEvaluate(CommandBatch batch, ValueFetch? heads)
     {

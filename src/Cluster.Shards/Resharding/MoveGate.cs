@@ -58,6 +58,9 @@ internal sealed class MoveGate
     /// <summary>False while older nodes may run, which would show those keys to any caller.</summary>
     public required Func<bool> NamesKeys { get; init; }
 
+    /// <summary>False in a forced move, and without a leader, because the next one begins its review again.</summary>
+    public required Func<bool> AsksLeader { get; init; }
+
     public bool Serves => IsServing(Phase);
 
     public bool ServesCommitted => IsServing(Committed);
@@ -115,18 +118,22 @@ internal sealed class MoveGate
     }
 
     /// <summary>A READONLY batch whose keys the move would part goes to the leader, because the driver asks only there.</summary>
-    public bool NeedsReview(CommandBatch batch) =>
-        Committed == MovePhase.Moving && MapAfter() is { } map && ObjectionTo(batch, map) is not null;
+    public bool NeedsReview(CommandBatch batch) => MapToRefer() is { } map && ObjectionTo(batch, map) is not null;
 
     /// <summary>The command needs those keys, which it may not have declared. A worker may call it too: it only sets a text.</summary>
     /// <param name="key">Its name, if it is only one.</param>
-    public void Review(ref ReviewedCommand command, KeyRange keys, ReadOnlySpan<byte> key)
+    /// <param name="needsAll">Otherwise its shard needs only some of them, as for SELECT.</param>
+    /// <param name="isReadOnly">It reads committed keys on any replica. It is then interrupted, and its batch goes to the leader.</param>
+    public void Review(ref ReviewedCommand command, KeyRange keys, ReadOnlySpan<byte> key, bool needsAll, bool isReadOnly)
     {
-        if (MapToReview() is not { } map) return;
+        if ((isReadOnly ? MapToRefer() : MapToReview()) is not { } map) return;
         var (batch, index, known) = command;
-        var use = (known ?? UseOf(batch, index, map)).With(keys);
+        var use = known ?? UseOf(batch, index, map);
+        use = needsAll ? use.With(keys) : use with { Databases = use.With(keys).Databases };
         command = command with { Use = use };
-        if (use.Shard is not { } shard || (shard.Contains(keys) && !NeedsLuck(use.Slot, use.Databases, map))) return;
+        if (use.Shard is not { } shard) return;
+        if ((needsAll ? shard.Contains(keys) : shard.Overlaps(keys)) && !NeedsLuck(use.Slot, use.Databases, map)) return;
+        if (isReadOnly) throw new CommandInterruptedException();
         Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard"
             + Details(batch, index, map, key);
     }
@@ -180,6 +187,8 @@ internal sealed class MoveGate
     }
 
     private ShardMap? MapToReview() => Phase == MovePhase.Moving && Objection.Length == 0 ? MapAfter() : null;
+
+    private ShardMap? MapToRefer() => Committed == MovePhase.Moving && AsksLeader() ? MapAfter() : null;
 
     private ShardMap? MapAfter() => _router.Map is var map && map.Parents.Contains(_shard) ? map.Finished : null;
 

@@ -67,7 +67,7 @@ internal sealed class KeyRouter(CommandRouter router)
         var flags = router.TracksScript(command) ? CommandFlags.ReportsReads : CommandFlags.None;
         bool writes = command.IsWrite || flags != CommandFlags.None;
         int index;
-        if (keys.Count == 0) index = router.BatchFor(KeylessShard(), !writes);
+        if (keys.Count == 0) index = router.BatchFor(CommandHome.OfSwap(command, arguments, router.Map) ?? KeylessShard(), !writes);
         else if (!router.TryBatchFor(arguments[keys[0]], !writes, out index)) return;
         var batch = Round.Batch(index);
         int before = batch.ArgumentBytes;

@@ -1,3 +1,4 @@
+using Cluster.Commands.Keys;
 using Cluster.Shards.Resharding;
 
 namespace Cluster.Shards.Batches.Routing;
@@ -21,6 +22,11 @@ internal static class CommandHome
         if (!keys.Has(database)) database = int.TrailingZeroCount(keys.Whole | keys.Spread);
         return map.ShardOf(database, keys.SlotsOf(database).First);
     }
+
+    /// <summary>SWAPDB runs where its first database is whole, whichever is selected. Null unless it is such a swap.</summary>
+    public static int? OfSwap(DataCommand command, CommandArguments arguments, ShardMap map) =>
+        command.Name == "swapdb" && arguments.Count == 3 && NumberOf(arguments[1]) is { } first && NumberOf(arguments[2]) is { } second
+            && first != second ? map.OnlyShardOf(first) : null;
 
     /// <summary>The hash slot of the command's keys, or <see cref="Several"/>. Negative also if it has none.</summary>
     /// <param name="databases">A bit for each database of those keys.</param>
@@ -77,6 +83,9 @@ internal static class CommandHome
         return commands;
     }
 
+    private static int? NumberOf(ReadOnlySpan<byte> database) =>
+        StrictInteger.TryParse(database, out long number) && number is >= 0 and < Databases.Count ? (int)number : null;
+
     private static bool IsOpening(CommandBatch commands) =>
         commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
 
@@ -93,6 +102,7 @@ internal static class CommandHome
             case CommandKind.Call:
                 var arguments = batch.CallArguments(index);
                 if (DataCommands.Find(arguments[0]) is not { } command) return None;
+                if (map is not null && OfSwap(command, arguments, map) is { } shard) return shard;
                 foreach (int key in command.Keys.Find(arguments, t_keys ??= []))
                     home = Join(home, OfKey(map, database, arguments[key], ref databases, found));
                 return home;

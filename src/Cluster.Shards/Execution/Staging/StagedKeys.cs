@@ -68,6 +68,9 @@ internal sealed class StagedKeys : IStagedKeys
 
     public StagedDatabases Table { get; }
 
+    /// <summary>The command is of a READONLY connection, and this replica need not lead.</summary>
+    public bool IsReadOnly => _view == KeyView.Committed;
+
     public StagedEvents Events { get; } = new();
 
     public Keyspace Keyspace { get; }

@@ -93,6 +93,22 @@ public sealed class MoveRecoveryTests
         HeldShard Held(int shard, MovePhase last) => new(shard, 1, 5, 5, 1, true, voters) { Phase = last };
     }
 
+    /// <summary>Shard 1 is gone, so the join cannot be undone.</summary>
+    [Fact]
+    public void The_plan_names_the_lost_parent_of_a_join_whose_parents_are_on_different_survivors()
+    {
+        var (voters, map) = (First.Placements[0], Split.Finished.Without(0).WithMoveTo([KeyRange.All]).Finished.Without(1));
+        var topology = First with { Layout = new ShardLayout(map), Placements = [[], [], voters, voters] };
+        SurvivorReport[] reports =
+            [new(voters[0], topology, [Held(1, Sealed), Held(3, Filling)]), new(voters[1], topology, [Held(2, Sealed)])];
+
+        var plan = RecoveryPlan.Make(reports, [.. First.Nodes.Skip(2).Select(node => node.Name)]);
+
+        Assert.Matches("^LOST or outdated: its keys from old shard [12]\\.", MoveRecovery.TextOf(plan.Content, plan.Shards[^1]));
+
+        HeldShard Held(int shard, MovePhase phase) => new(shard, 1, 5, 5, 1, true, voters) { Phase = phase };
+    }
+
     /// <summary>No survivor has the meta shard.</summary>
     private static RecoveryPlan Plan(ShardMap map, int survivors, params MovePhase[] phases)
     {

@@ -55,7 +55,8 @@ internal static class NodeAlarms
             .. Where(cell => cell.Damage.Ranges.Count > 0, AlarmKind.Damaged,
                 "files are damaged and not repaired yet; the node's log names them",
                 $"Keep the other nodes running, so that they repair {name}, and check its device. If no replica has an intact copy, "
-                + "delete the keys that the log names, or set them again."),
+                + "delete the keys that the log names, or set them again. A replication slot keeps a damaged segment until its consumer "
+                + "has passed it, or the slot is dropped."),
             .. cells.Where(cell => cell is { Obstacle: not null, Leadership.Leader: null }).Take(ObstaclesMax).SelectMany(cell =>
                 Alarm.OfShards(AlarmKind.RecordsLost, $"{cell.Obstacle}", [cell.Shard],
                     $"Take those steps on {name}, or restore from the archive.")),

@@ -139,12 +139,14 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
         Assert.Matches("state=cancelled .*SINTER with keys that would be in different shards", await ending);
     }
 
-    [Fact]
-    public async Task A_replica_without_a_leader_answers_a_readonly_command_whose_keys_a_move_would_part()
+    [Theory]
+    [InlineData("4 RATE 1b")]
+    [InlineData("4 RATE 1b FORCE")]
+    public async Task A_replica_without_a_leader_answers_a_readonly_command_whose_keys_a_move_would_part(string order)
     {
         using var client = _cluster.All[1].Connect();
         Assert.True((await client.AnswerAsync("SET", "large", new string('x', 1000))).IsOk);
-        await Moves.BeginAsync(_cluster, "4 RATE 1b FORCE");
+        await Moves.BeginAsync(_cluster, order);
         await Poll.UntilAsync("the copy has begun", () => _cluster.All.Any(node => node.Log.Find(0, "move 1: filling").Length > 0));
         Assert.True((await client.AnswerAsync("SET", "later", "1")).IsOk);
         await client.AnswerAsync("READONLY");

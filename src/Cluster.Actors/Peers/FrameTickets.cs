@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
 
 namespace Cluster.Actors.Peers;
 
@@ -25,10 +27,20 @@ internal sealed class FrameTickets(int frameBytesMax, TimeProvider time)
     /// <summary>Remoting passes a frame on within milliseconds, or has dropped it.</summary>
     internal static readonly TimeSpan DroppedAfter = TimeSpan.FromSeconds(10);
 
+    /// <summary>Akka makes new serializers whenever an extension adds its settings, so they cannot own the tickets.</summary>
+    private static readonly ConditionalWeakTable<ActorSystem, FrameTickets> OfSystems = [];
+
     private readonly Lock _gate = new();
     private readonly (long Number, long At, byte[]? Frame)[] _slots = new (long, long, byte[]?)[Slots];
     private long _last;
     private long _heldBytes;
+
+    /// <summary>For the system's transport, before it carries a frame.</summary>
+    public static FrameTickets Enable(ActorSystem system, int frameBytesMax) =>
+        OfSystems.GetValue(system, _ => new FrameTickets(frameBytesMax, TimeProvider.System));
+
+    /// <summary>Null if the system's transport knows no tickets.</summary>
+    public static FrameTickets? Of(ActorSystem system) => OfSystems.TryGetValue(system, out var tickets) ? tickets : null;
 
     public static bool IsTicket(ReadOnlySpan<byte> payload) => payload is [0, ..] && payload.Length == TicketBytes;
 

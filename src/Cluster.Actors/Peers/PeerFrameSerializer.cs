@@ -13,8 +13,7 @@ public sealed class PeerFrameSerializer(ExtendedActorSystem system) : Serializer
 
     public override int Identifier => SerializerId;
 
-    /// <summary>Set by a transport that exchanges tickets too.</summary>
-    internal FrameTickets? Tickets { get; set; }
+    private FrameTickets? Tickets => field ??= FrameTickets.Of(system);
 
     public override string Manifest(object o) => FrameManifest;
 

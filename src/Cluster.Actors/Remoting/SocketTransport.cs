@@ -77,9 +77,8 @@ public sealed class SocketTransport : Transport
         _listener = await _sockets.ListenAsync().ConfigureAwait(false);
         _loops = EventLoops.Acquire();
         // Another transport would send the tickets.
-        if (System.Settings.Config.GetStringList("akka.remote.enabled-transports").Count == 1
-            && System.Serialization.FindSerializerForType(typeof(PeerFrame)) is PeerFrameSerializer serializer)
-            _tickets = serializer.Tickets ??= new(_settings.FrameBytesMax - 4 * FrameFilter.WrapperBytesMax, TimeProvider.System);
+        if (System.Settings.Config.GetStringList("akka.remote.enabled-transports").Count == 1)
+            _tickets = FrameTickets.Enable(System, _settings.FrameBytesMax - 4 * FrameFilter.WrapperBytesMax);
         int port = _settings.PublicPort > 0 ? _settings.PublicPort : ((IPEndPoint)_listener.LocalEndPoint!).Port;
         _address = AddressOf(_settings.PublicHost, port);
         var remoting = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -29,14 +29,16 @@ public class MessageTests : RemotePair
         ExpectMsg(Numbered(1), Limit);
     }
 
-    [Fact]
-    public async Task Peer_frames_of_any_size_pass_remoting_unchanged_and_in_order()
+    /// <param name="addsSettings">Akka then replaces its serializers, as when a node first uses Akka.Persistence.</param>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Peer_frames_of_any_size_pass_remoting_unchanged_and_in_order(bool addsSettings)
     {
         var far = StartOther();
         far.ActorOf(Props.Create<Echo>(), "echo");
         Select(far, "/user/echo").Tell(Numbered(1), TestActor);
         await ExpectMsgAsync(Numbered(1), Limit);
         var echo = LastSender;
+        if (addsSettings) Sys.Settings.InjectTopLevelFallback("added = yes");
         var random = new Random(3);
         List<byte[]> frames = [.. Enumerable.Range(0, 400).Select(_ => Frame(random.Next(2 << random.Next(17)))), Frame(3 << 20)];
 

@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Xunit;
 

@@ -58,8 +58,12 @@ internal static class AdminClient
                 var status => Refusal($"answers HTTP {(int)status}: {ErrorOf(body)}"),
             };
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException
-            && !cancellation.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new NodeRefusedException(
+                $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s. It may be starting, overloaded or unreachable");
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException && !cancellation.IsCancellationRequested)
         {
             throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}. "
                 + "--at takes an address from the ready line of a running node, with https:// for TLS");

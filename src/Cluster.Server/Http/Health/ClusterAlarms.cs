@@ -29,7 +29,8 @@ internal static class ClusterAlarms
         string name = ShellWord.Of(node.Name), removal = $"run `cluster drain {name}`, then `cluster forget {name}`.";
         string start = node.IsSuperseded
             ? "A new node has its address. As it is gone for good, "
-            : $"Start {node.Name}, or check the network to it. If it is gone for good, ";
+            : $"Start {node.Name}, or check the network to it. If only its disk is lost, start it with an empty folder and the same name. "
+                + "If it is gone for good, ";
         return start + (
             health.Needed.Any(HasLostMajority) ? "first see to the shards without a leader."
             : node.IsReader ? removal

@@ -18,6 +18,11 @@ internal sealed class FileUsage
     private readonly Lock _gate = new();
     private Page?[] _log = [];
     private Page?[] _data = [];
+    private long _live;
+    private long _liveMax;
+
+    /// <summary>The live values have lost a quarter of their largest size since the store opened. Any thread.</summary>
+    public bool HasShrunk => Volatile.Read(ref _live) < Volatile.Read(ref _liveMax) / 4 * 3;
 
     public void Add(ValueLocation location, bool isSystem)
     {
@@ -25,6 +30,7 @@ internal sealed class FileUsage
         counters.Values++;
         counters.Put += location.Length;
         counters.Live += location.Length;
+        _liveMax = Math.Max(_liveMax, _live += location.Length);
         if (isSystem)
             counters.LiveSystem += location.Length;
     }
@@ -34,6 +40,7 @@ internal sealed class FileUsage
     {
         ref var counters = ref Of(location.File);
         counters.Live -= location.Length;
+        _live -= location.Length;
         if (isSystem)
             counters.LiveSystem -= location.Length;
     }
@@ -47,12 +54,13 @@ internal sealed class FileUsage
     /// <summary>Only the values of system keys stay live.</summary>
     public void DropAll()
     {
+        _live = 0;
         foreach (var pages in new[] { _log, _data })
         {
             foreach (var page in pages)
             {
                 for (var i = 0; page is not null && i < PageFiles; i++)
-                    page.Counters[i].Live = page.Counters[i].LiveSystem;
+                    _live += page.Counters[i].Live = page.Counters[i].LiveSystem;
             }
         }
     }

@@ -50,9 +50,13 @@ internal sealed class MergePolicy(MergeOptions options, ShardLog log, KeyState s
     /// <summary>The whole log is short, and merges replace it within seconds. Hints for it would be wasted. Any thread.</summary>
     public bool IsLogShortLived => time.GetTimestamp() < Volatile.Read(ref _shortLivedUntil);
 
-    /// <summary>The active segment and the newest sealed one are never released, and one of them is worth it. Any thread.</summary>
-    public bool HasGarbageAtEnd => (log.Shortage is not null || rest.IsResting) && log.Segments.TakeLast(2).Any(segment =>
-        DeadBytes(segment) > Math.Max(log.Shortage is null ? RestingBytes : ShortageBytes, GarbageMax * segment.WrittenBytes));
+    /// <summary>
+    /// The active segment and the newest sealed one are never released, and one of them is worth it. After mere overwrites it is not: the
+    /// newest values would leave the log's buffer at each pause, and their next reads would go to a file. Any thread.
+    /// </summary>
+    public bool HasGarbageAtEnd => (log.Shortage is not null || (rest.IsResting && Usage.HasShrunk))
+        && log.Segments.TakeLast(2).Any(segment =>
+            DeadBytes(segment) > Math.Max(log.Shortage is null ? RestingBytes : ShortageBytes, GarbageMax * segment.WrittenBytes));
 
     private FileUsage Usage => state.Directory.Usage!;
 

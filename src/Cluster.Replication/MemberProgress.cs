@@ -55,9 +55,6 @@ internal sealed class MemberProgress(Member member, bool voter, PullWindow windo
     /// <summary>A pull waits here for its answer.</summary>
     public bool HasPull { get; set; }
 
-    /// <summary>Its next pull may be waiting for its disk. A notice ends that wait.</summary>
-    public bool PullsLate { get; set; }
-
     public PullWindow Window { get; } = window;
 
     /// <summary>The end of its log at the newest pull that matched.</summary>

@@ -134,9 +134,6 @@ public record struct PullAnswer
     /// <summary>No pull has asked for it. It starts where the reply before it ends, and has the number of the newest pull.</summary>
     internal bool IsAhead { get; set; }
 
-    /// <summary>The next pull may wait until these records are flushed, and then replaces their acknowledgement.</summary>
-    internal bool AllowsLatePull { get; set; }
-
     /// <summary>The bytes of the record after Last that the replica holds once it has used this reply.</summary>
     internal readonly int NextPartOffset => Last == After ? PartOffset + PartLength : 0;
 }

@@ -28,7 +28,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
     /// <summary>Whether the next records may be sent without a pull.</summary>
     public bool HasRoom => _isOpen && _reading == 0 && _credit.HasRoom && (_isBehind || IsLong);
 
-    public bool IsLong => _roundTripMicros >= LongPathMicros;
+    private bool IsLong => _roundTripMicros >= LongPathMicros;
 
     /// <summary>A long link opens slowly. A reply of the full size would take it so many round trips that the pull times out.</summary>
     public int Fit(int bytes) => IsLong && settings.AllowsLevel7() ? (int)Math.Min(bytes, _credit.Limit / 2) : bytes;
@@ -56,7 +56,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
         return true;
     }
 
-    /// <summary>Nothing is sent ahead before the next pull.</summary>
+    /// <summary>The member's log does not continue in the leader's.</summary>
     public void Close() => _isOpen = false;
 
     public void Reads(in PullAnswer answer) => _reading = answer.SentAt;

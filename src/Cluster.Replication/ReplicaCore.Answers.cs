@@ -32,7 +32,7 @@ public sealed partial class ReplicaCore
             return;
         member.PullNumber = pull.Number;
         member.PullMaxBytes = Math.Clamp(pull.MaxBytes, 1, _settings.PartBytesMax);
-        member.HasPull = member.PullsLate = false;
+        member.HasPull = false;
         if (member.IsVoter && pull.After == _commit && pull.PartOffset > 0 && (pull.After, pull.PartOffset).CompareTo(member.Parts) > 0)
             (member.Parts, ProgressAt) = ((pull.After, pull.PartOffset), now);
         if (!member.Window.Take(pull, (member.PullAfter, member.PullPartOffset), now))
@@ -71,8 +71,6 @@ public sealed partial class ReplicaCore
     /// <summary>Replies to the waiting pull if there is news or its deadline has passed. Sends ahead if the window has room.</summary>
     private void TryAnswer(MemberProgress member, long now)
     {
-        if (member.PullsLate && ReadsWaitFor(member))
-            SendNotice(member, now, resigned: false);
         if (!member.HasPull && !member.Window.HasRoom)
             return;
         if (member.PullAfter < _last)
@@ -86,8 +84,6 @@ public sealed partial class ReplicaCore
             if (member.PullPartOffset > 0 && _terms.TermAt(member.PullAfter.Next) == member.PullPartTerm)
                 effect.PullAnswer.PartOffset = member.PullPartOffset;
             effect.PullAnswer.IsAhead = !member.HasPull;
-            effect.PullAnswer.AllowsLatePull = member.PullsLate =
-                member.HasPull && !member.Window.IsLong && !ReadsWaitFor(member) && _settings.AllowsLevel8();
             member.Window.Reads(effect.PullAnswer);
             // A reply that is sent ahead queues behind others, so it replaces no heartbeat.
             if (member.HasPull)
@@ -110,11 +106,6 @@ public sealed partial class ReplicaCore
             (member.PullAfter, member.PullPartOffset, member.PullPartTerm) = (answer.Last, answer.NextPartOffset, answer.PartTerm);
             if (answer.Last >= answer.Head)
                 member.GathersUntil = now + ReaderGatherMicros;
-            // Without an outstanding pull, the member would drop what is sent ahead.
-            if (answer.AllowsLatePull)
-                member.Window.Close();
-            else
-                member.PullsLate = false;
             TryAnswer(member, now);
         }
     }
@@ -173,7 +164,6 @@ public sealed partial class ReplicaCore
         Invariant.Check(last >= answer.After && last <= _last, "an answer holds records of the log");
         answer.Last = last;
         answer.PartOffset = 0;
-        answer.AllowsLatePull &= last >= answer.Head;
         answer.Commit = _commit;
         answer.TermStarts = Timeline.StartsWithin(_terms, answer.After, last);
         return true;
@@ -185,7 +175,6 @@ public sealed partial class ReplicaCore
         if (!IsLeading || answer.Term != _term)
             return false;
         Invariant.Check(length > 0 && answer.PartOffset + length <= total && answer.After < _last, "a part lies within its record");
-        answer.AllowsLatePull = false;
         answer.PartLength = length;
         answer.PartTotal = total;
         answer.PartTerm = _terms.TermAt(answer.After.Next);

@@ -75,7 +75,6 @@ public sealed partial class ReplicaCore
         else if (_leader == peer)
         {
             _pullOutstanding = false;
-            EndWaitForFlush();
             TryPull(now);
         }
 
@@ -160,7 +159,7 @@ public sealed partial class ReplicaCore
 
     private void SendNotice(MemberProgress member, long now, bool resigned)
     {
-        (member.SentAt, member.PullsLate) = (now, false);
+        member.SentAt = now;
         _effects.Send(member.Member.Node, new LeaderNotice { Term = _term, SentAt = NextStamp(now), Resigned = resigned });
     }
 

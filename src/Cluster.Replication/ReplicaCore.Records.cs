@@ -12,7 +12,6 @@ public sealed partial class ReplicaCore
 
     /// <summary>An AppendRecords is pending. The fields below describe it.</summary>
     private bool _appending;
-    private bool _appendingPullsLate;
     private Lsn _appendingLast;
     private Lsn _appendingCommit;
     private TermStart[]? _appendingStarts;
@@ -32,8 +31,6 @@ public sealed partial class ReplicaCore
         AdvanceReplicaCommit(_appendingCommit);
         if (_settings.Planted == PlantedBug.AckBeforeSync)
             SendAck();
-        if (_appendingPullsLate)
-            (_pullsAtFlush, _pullNotBefore) = (true, now + _settings.HeartbeatMicros / 4);
         TryPull(now);
         Finish();
     }
@@ -123,8 +120,6 @@ public sealed partial class ReplicaCore
             return;
         _appending = true;
         _appendingParts = part ? answer.PartOffset : 0;
-        // A notice that has overtaken the reply was meant to end the wait.
-        _appendingPullsLate = answer.AllowsLatePull && answer.SentAt >= _echo;
         _appendingLast = answer.Last;
         _appendingCommit = answer.Commit;
         _appendingStarts = answer.TermStarts;

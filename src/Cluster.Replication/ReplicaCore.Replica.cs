@@ -20,11 +20,8 @@ public sealed partial class ReplicaCore
     /// <summary>Every pull after this number has repeated the one before it.</summary>
     private long _repeatsFrom;
 
-    /// <summary>No pull before this: the last one could not be used, or the next one waits for the flush.</summary>
+    /// <summary>No pull before this: the last one could not be used.</summary>
     private long _pullNotBefore = long.MinValue;
-
-    /// <summary>The flush of the whole log ends that wait. One message then acknowledges the records and asks for more.</summary>
-    private bool _pullsAtFlush;
 
     /// <summary>Highest send stamp heard from this leader in this term.</summary>
     private long _echo;
@@ -105,7 +102,6 @@ public sealed partial class ReplicaCore
             ForgetResigned(from, now);
         else
             HearLeader(from, notice.SentAt, now);
-        EndWaitForFlush();
         // The pull's reply may be queued behind a large record. The leader must not conclude that this replica is unreachable.
         if (!TryPull(now))
             SendEcho();
@@ -141,7 +137,7 @@ public sealed partial class ReplicaCore
     /// </summary>
     private void ForgetLeaderContact()
     {
-        _pullOutstanding = _continues = _repeats = _pullsAtFlush = false;
+        _pullOutstanding = _continues = _repeats = false;
         _pullNotBefore = long.MinValue;
         _echo = 0;
         _needsResync = false;
@@ -220,7 +216,7 @@ public sealed partial class ReplicaCore
         bool continues = _continues && _settings.AllowsLevel7();
         if (!_repeats)
             _repeatsFrom = _pullNumber;
-        _continues = _repeats = _pullsAtFlush = false;
+        _continues = _repeats = false;
         if (!continues)
             _continuesFrom = _pullNumber + 1;
         Lsn durable = AckableThrough;
@@ -241,15 +237,6 @@ public sealed partial class ReplicaCore
             PartTerm = _partHeld > 0 ? _partTerm : Term.None,
             Continues = continues,
         });
-        return true;
-    }
-
-    /// <summary>False if no pull was waiting for the flush.</summary>
-    private bool EndWaitForFlush()
-    {
-        if (!_pullsAtFlush)
-            return false;
-        (_pullsAtFlush, _pullNotBefore) = (false, long.MinValue);
         return true;
     }
 

@@ -160,7 +160,7 @@ public sealed partial class ReplicaCore
         ProgressVersion++;
         if (_role == ReplicaRole.Leader)
             AdvanceLeaderCommit(now);
-        else if (through < _last || !EndWaitForFlush() || !TryPull(now))
+        else
             SendAck();
         Finish();
     }

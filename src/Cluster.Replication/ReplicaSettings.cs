@@ -57,9 +57,6 @@ public sealed record ReplicaSettings
     /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/> and <see cref="Pull.Continues"/>.</summary>
     internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 
-    /// <summary>Whether every node can read <see cref="PullAnswer.AllowsLatePull"/>.</summary>
-    internal Func<bool> AllowsLevel8 { get; init; } = static () => false;
-
     /// <summary>A new shard's first voter gets a head start, so that a new cluster's leaders are spread as they are placed.</summary>
     internal bool PrefersFirstVoter { get; init; }
 

@@ -196,7 +196,7 @@ internal static partial class PeerItem
     private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40, NoHeadroomBit = 0x20;
 
     /// <summary>In the outcome of a pull answer.</summary>
-    private const byte NoLeaseBit = 0x80, AheadBit = 0x40, LatePullBit = 0x20;
+    private const byte NoLeaseBit = 0x80, AheadBit = 0x40;
 
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
@@ -252,8 +252,7 @@ internal static partial class PeerItem
         var answer = message.Answer;
         to.I64(answer.Number);
         to.I64(answer.Term.Value);
-        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)
-            | (answer.AllowsLatePull ? LatePullBit : 0)));
+        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)));
         to.I64(answer.After.Value);
         to.I64(answer.Last.Value);
         Write(answer.TermStarts, to);
@@ -290,8 +289,7 @@ internal static partial class PeerItem
         {
             Number = number,
             Term = new Term(term),
-            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit | LatePullBit)),
-            AllowsLatePull = (outcome & LatePullBit) != 0,
+            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit)),
             IsAhead = (outcome & AheadBit) != 0,
             HasNoLease = (outcome & NoLeaseBit) != 0,
             After = new Lsn(from.I64()),

@@ -200,7 +200,6 @@ internal sealed class ReplicaParts
                 Reads = services.Settings.Reads,
                 ClockDriftPercent = services.Settings.ClockDriftPercent,
                 AllowsLevel7 = services.AllowsLevel7,
-                AllowsLevel8 = services.AllowsLevel8,
                 PrefersFirstVoter = true,
             }.Validated(),
             Seed = services.NextSeed(),

@@ -143,8 +143,7 @@ public sealed class PeerItemTests
         named.Stamp = stamp;
         yield return new ForwardRequest(Number(), Number(), Number(), named, withoutArguments: true);
         yield return new PullAnswerMessage(
-            new PullAnswer { Number = Number(), Term = Epoch(), AllowsLatePull = true },
-            new RecordByReference(new byte[40], stamp, 5, 100));
+            new PullAnswer { Number = Number(), Term = Epoch() }, new RecordByReference(new byte[40], stamp, 5, 100));
         yield return new ForwardReply(Number(), Number(), ForwardOutcome.Answered, Number(), Guid.NewGuid(), null, records);
     }
 

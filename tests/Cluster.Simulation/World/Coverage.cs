@@ -31,7 +31,7 @@ internal sealed class Coverage
     public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
     // The window of pulls.
-    public long RepliesAhead, PartsAhead, RepliesAheadAppended, LatePulls, LongLinks;
+    public long RepliesAhead, PartsAhead, RepliesAheadAppended, LongLinks;
 
     // Collections.
     public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
@@ -136,7 +136,6 @@ internal sealed class Coverage
         EffectKind.TruncateAfter => Truncations++,
         EffectKind.StorePart => effect.PullAnswer.IsAhead ? PartsAhead++ : Parts++,
         EffectKind.AppendRecords when effect.PullAnswer.IsAhead => RepliesAheadAppended++,
-        EffectKind.AppendRecords when effect.PullAnswer.AllowsLatePull => LatePulls++,
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,
         EffectKind.NeedsResync => effect.Cause == ResyncCause.PositionGone ? PositionsGone++ : StrangersRejected++,

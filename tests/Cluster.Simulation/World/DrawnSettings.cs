@@ -105,7 +105,6 @@ internal sealed class DrawnSettings
         Planted = _coreBug,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
         AllowsLevel7 = () => _electsEarly,
-        AllowsLevel8 = () => _electsEarly,
         PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
     };
 

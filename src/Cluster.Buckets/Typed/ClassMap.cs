@@ -56,9 +56,6 @@ internal sealed class ClassMap
     /// <summary>The members that load objects or collections.</summary>
     public StoredMember[] Parts => field ??= [.. Root.Members.Where(member => member.Kind != JsonTypeInfoKind.None && !member.IsComputed)];
 
-    /// <summary>For <see cref="KeptFields"/>. Nobody may change it.</summary>
-    public BsonDocument Description => field ??= KeptFields.Describe(this);
-
     /// <summary>It has no place for other fields.</summary>
     public bool IsClosed { get; }
 

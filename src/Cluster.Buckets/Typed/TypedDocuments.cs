@@ -92,8 +92,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
 
         if (source is not null || Mapping.IsStrict) Contracts.Unknown.Restore(value, document);
         if (upsert && IdMember.IsUnset(key) && IsNew(value)) return new(id, document, upsert, Replacement.New);
-        bool mayBeLoaded = source is not null || map is { IsCopied: true, WasLoaded: true };
-        return new(id, document, upsert, key, Mapping.IsStrict && mayBeLoaded ? map.Description : null);
+        return new(id, document, upsert, key, Mapping.IsStrict ? UnknownFields.Describe(map, value, document, source is not null) : null);
     }
 
     /// <summary>After an upsert: the same instance may be saved again under its unset id.</summary>

@@ -29,11 +29,24 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
         target.AddRange(merged);
     }
 
+    /// <summary>Describes for <see cref="KeptFields"/> the objects that no loaded instance accounts for. Null if there are none.</summary>
+    public static BsonDocument? Describe(ClassMap root, object saved, BsonDocument written, bool isLoaded)
+    {
+        if (!isLoaded && !(root.IsCopied && root.WasLoaded)) return null;
+        var places = new BsonDocument();
+        new UnknownFields(root.Contracts, isConversion: true).Walk(saved, written, new(saved), (spot, map, document) =>
+        {
+            if (map.IsClosed && (map.IsCopied || spot.IsInSet || spot.Place == KeptFields.Root))
+                KeptFields.Describe(places, spot.Place, map, document);
+        });
+        return places;
+    }
+
     public UnknownFields Collect(object loaded, BsonDocument stored)
     {
-        Walk(loaded, stored, new(loaded, HasSameOrder: isConversion), (spot, map, document) =>
+        Walk(loaded, stored, new(loaded), (spot, map, document) =>
         {
-            var (owner, path, _) = spot;
+            var (owner, path, _, _) = spot;
             // The write itself keeps the fields at the top, and nothing shows whether a struct is still the loaded one.
             if (contracts.Mapping.IsStrict && !isConversion && (owner == loaded || path != "")) return;
             if (document.Names.FirstOrDefault(name => IsKept(map, name)) is not { } unknown) return;
@@ -46,7 +59,7 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
     public void Restore(object saved, BsonDocument written)
     {
         if (!_hasAny) return;
-        Walk(saved, written, new(saved, HasSameOrder: true), (spot, map, document) =>
+        Walk(saved, written, new(saved), (spot, map, document) =>
         {
             if (_sources.TryGetValue(spot.Owner, out var own) && own.TryGetValue(spot.Path, out var source))
                 Add(document, source, name => IsKept(map, name));
@@ -64,9 +77,10 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
                 foreach (DictionaryEntry entry in entries)
                     Walk(entry.Value, fields.GetValue($"{entry.Key}", null), spot.Enter($"{entry.Key}"), visit);
                 break;
-            case (IEnumerable items, BsonArray array) when spot.HasSameOrder || (items as IList)?.Count == array.Count:
+            case (IEnumerable items, BsonArray array) when isConversion || (items as IList)?.Count == array.Count:
+                spot.IsInSet |= items is not IList;
                 foreach (var (i, item) in items.Cast<object?>().Take(array.Count).Index())
-                    if (array[i] is BsonDocument or BsonArray) Walk(item, array[i], spot.Enter($"{i}"), visit);
+                    if (array[i] is BsonDocument or BsonArray) Walk(item, array[i], spot with { Path = $"{spot.Path}.{i}" }, visit);
                 break;
             case (not null, BsonDocument document)
                 when !document.Contains("$ref") && contracts.MapOf(value.GetType()) is { IsModel: true } map:
@@ -84,9 +98,9 @@ internal sealed class UnknownFields(Contracts contracts, bool isConversion = fal
         ?? document.LastOrDefault(field => member.IgnoresCase && field.Name.Equals(member.Name, StringComparison.OrdinalIgnoreCase)).Value;
 
     /// <param name="Path">From the instance around it.</param>
-    /// <param name="HasSameOrder">The elements of a set are in the order of the document too.</param>
-    private record struct Spot(object Owner, string Path = "", bool HasSameOrder = false)
+    /// <param name="Place">From the document, without positions.</param>
+    private record struct Spot(object Owner, string Path = "", string Place = KeptFields.Root, bool IsInSet = false)
     {
-        public readonly Spot Enter(string name) => this with { Path = $"{Path}.{name}" };
+        public readonly Spot Enter(string name) => this with { Path = $"{Path}.{name}", Place = $"{Place}.{name}" };
     }
 }

@@ -10,7 +10,7 @@ namespace Cluster.Archive.Upload;
 /// </summary>
 /// <param name="keeper">Tracks the tails that this process uploaded.</param>
 /// <param name="gate">Guards the state of the shards that this node leads.</param>
-internal sealed class ArchiveInspector(UploadContext context, SideReader sides, TailKeeper keeper, Lock gate)
+internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock gate)
 {
     /// <summary>A live archive merges objects during a listing, so an apparent loss is confirmed with this many listings.</summary>
     private const int ListingsMax = 3;
@@ -56,10 +56,7 @@ internal sealed class ArchiveInspector(UploadContext context, SideReader sides, 
         }
 
         // Until a new branch has a chain, the slot speaks of the one before.
-        var slot = source.Branch > 0 && found.Known.Lsn.IsNone ? Lsn.None : source.ArchivedOnce;
-        if (found.Known.Lsn < slot && await IsInEarlierGenerationAsync(source.Shard, slot, cancellation).ConfigureAwait(false))
-            slot = Lsn.None;
-        var once = Lsn.Max(head(), slot);
+        var once = Lsn.Max(head(), source.Branch > 0 && found.Known.Lsn.IsNone ? Lsn.None : source.ArchivedOnce);
         if (found.Known.Lsn < once)
             Note(led, found.Known.Lsn, once, isRepaired: found.Head is not null);
         lock (gate)
@@ -131,21 +128,6 @@ internal sealed class ArchiveInspector(UploadContext context, SideReader sides, 
         var (archived, last) = led.Overtaken is { } seen && seen.Archived > source.Committed ? seen : (furthest.Lsn, source.Last);
         led.Overtaken = (archived, last);
         return source.PointAt(last.Next)?.Term == source.Term && archived > source.Committed ? true : null;
-    }
-
-    /// <summary>A slot keeps its position through an unsafe recovery, so an earlier generation may have advanced it.</summary>
-    private async Task<bool> IsInEarlierGenerationAsync(int shard, Lsn lsn, CancellationToken cancellation)
-    {
-        for (var generation = context.Root.Generation - 1; generation >= 0; generation--)
-        {
-            var earlier = new SideReader(
-                context.Store, ArchiveNames.Root(context.Root.Prefix, context.Root.Cluster, generation), context.Retries);
-            var names = await earlier.ListAsync(ArchiveNames.Shard(shard) + "/", cancellation).ConfigureAwait(false);
-            if (names.Exists(name => SideReader.LastOf(name) >= lsn))
-                return true;
-        }
-
-        return false;
     }
 
     private async Task<TakeoverResult> FindAsync(ArchiveSource source, IReadOnlyList<ArchiveObject> tails, Lsn once,

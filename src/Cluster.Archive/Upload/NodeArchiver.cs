@@ -429,7 +429,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             _sides = new SideReader(context.Store, context.Root.Path, context.Retries);
             _clearing = new RetentionRunner(context.Store, context.Root, context.Retries);
             _keeper = new TailKeeper(context);
-            _look = new ArchiveInspector(context, _sides, _keeper, _lock);
+            _look = new ArchiveInspector(_sides, _keeper, _lock);
             _tails = new TailUploader(context, _keeper);
             _segments = new SegmentUploader(context, _options.SegmentsPerRound);
             _context = context;

@@ -14,8 +14,7 @@ namespace Cluster.Server.Hosting;
 /// <summary>
 /// Periodically restores the latest archived state and deletes it again, to prove that the archive is usable. The meta shard's leader runs
 /// it. For an encrypted archive without an identity it checks only hashes and the digest chain. The next run deletes what a crash leaves,
-/// and no node can start on it. A new leader tests at once, while the shards' new leaders may still begin their uploads. So a test has
-/// failed only if its second attempt fails too.
+/// and no node can start on it.
 /// </summary>
 internal sealed class TestRestore : IMonitored, IAsyncDisposable
 {
@@ -72,18 +71,14 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
 
         // Run the first test soon after startup.
         long due = TimeProvider.System.GetTimestamp();
-        bool repeats = false;
         try
         {
             while (await timer.WaitForNextTickAsync(_ending.Token).ConfigureAwait(false))
             {
-                bool isSecond = repeats;
-                repeats = false;
                 if (TimeProvider.System.GetTimestamp() < due || !_isOurs()) continue;
-                bool isWell = await TryAsync(isSecond, _ending.Token).ConfigureAwait(false);
-                repeats = !isWell && !isSecond;
-                if (repeats) continue;
-                var next = isWell || _target.TestRestoreInterval < RetryAfter ? _target.TestRestoreInterval : RetryAfter;
+                var next = await TryAsync(_ending.Token).ConfigureAwait(false) || _target.TestRestoreInterval < RetryAfter
+                    ? _target.TestRestoreInterval
+                    : RetryAfter;
                 due = TimeProvider.System.GetTimestamp() + (long)(next.TotalSeconds * TimeProvider.System.TimestampFrequency);
             }
         }
@@ -93,7 +88,7 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         }
     }
 
-    private async Task<bool> TryAsync(bool isSecond, CancellationToken cancellation)
+    private async Task<bool> TryAsync(CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
         try
@@ -109,12 +104,6 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         }
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
         {
-            if (!isSecond)
-            {
-                _log.LogWarning("the test restore is repeated, because its first attempt did not succeed: {Cause}", e.Message);
-                return false;
-            }
-
             Interlocked.Increment(ref _failures);
             _log.LogError(
                 "the test restore has failed: {Cause}; find out more with `cluster archive verify --from {Url}`", e.Message,

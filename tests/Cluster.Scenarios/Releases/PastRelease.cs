@@ -7,7 +7,7 @@ namespace Cluster.Scenarios.Releases;
 internal sealed record PastRelease(string Version, int Level)
 {
     /// <summary>Those that this build replaces node by node.</summary>
-    public static readonly PastRelease[] All = [new("0.2.0", 6), new("0.3.0", 7)];
+    public static readonly PastRelease[] All = [new("0.2.0", 6), new("0.3.0", 7), new("0.4.0", 8)];
 
     public static TheoryData<string> Versions => [.. All.Select(release => release.Version)];
 

@@ -20,6 +20,8 @@ public sealed partial class PeerLinkTests
     [Fact]
     public async Task Published_messages_get_a_fifth_of_a_link_that_is_busy_with_records()
     {
+        // A fifth of a much larger window is more than published messages may have in flight.
+        _windowBytesMax = 1 << 20;
         var (a, b, subscriber) = await LinkSubscriber();
         var (records, sentBefore) = (new Records(static () => { }), 0);
         subscriber.Arrived = () => sentBefore = records.Released;

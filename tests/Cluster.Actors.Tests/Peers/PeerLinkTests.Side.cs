@@ -24,7 +24,9 @@ public sealed partial class PeerLinkTests
         private readonly IActorRef _gate;
         private readonly Channel<IShardMessage> _inbound = Channel.CreateUnbounded<IShardMessage>();
 
-        public Side(Guid node, int port, ClusterLineage lineage, int shards, SharedSecrets secrets, FeatureRange levels, int requiredLevel)
+        public Side(
+            Guid node, int port, ClusterLineage lineage, int shards, SharedSecrets secrets, FeatureRange levels, int requiredLevel,
+            long? windowBytesMax)
         {
             Node = node;
             _system = ActorSystem.Create("links", ConfigurationFactory.ParseString($$"""
@@ -78,6 +80,7 @@ public sealed partial class PeerLinkTests
                 RequiredLevel = () => requiredLevel,
                 HeartbeatInterval = TimeSpan.FromMilliseconds(500),
             };
+            if (windowBytesMax is { } bytes) settings = settings with { InFlightBytesMax = bytes };
             var parent = _system.ActorOf(Props.Create(() => new Parent(settings, Peers)), "node");
             _gate = parent;
         }

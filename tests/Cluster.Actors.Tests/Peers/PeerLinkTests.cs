@@ -19,6 +19,7 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
     private static readonly Guid ClusterId = Guid.NewGuid();
     private readonly List<Side> _sides = [];
+    private long? _windowBytesMax;
 
     [Fact]
     public async Task Messages_arrive_whole_and_in_order_in_both_directions()
@@ -353,7 +354,8 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         Guid node, int port, ClusterLineage lineage, int shards = 0, string secrets = "", FeatureRange? levels = null,
         int requiredLevel = 1)
     {
-        var side = new Side(node, port, lineage, shards, new SharedSecrets(secrets), levels ?? FeatureRange.OfThisBuild, requiredLevel);
+        var side = new Side(
+            node, port, lineage, shards, new SharedSecrets(secrets), levels ?? FeatureRange.OfThisBuild, requiredLevel, _windowBytesMax);
         _sides.Add(side);
         return side;
     }

@@ -44,8 +44,14 @@ public sealed class BlockingTests : ShardTestKit
         Assert.Equal(Popped("a"), await waiters[0].Reply);
         int woken = 0;
         shards.Network.Passes = (_, _, message) => Interlocked.Add(ref woken, (message as WaitersWoken)?.Ids.Length ?? 0) >= 0;
-        await Run(leader, "RPUSH k b");
-        Assert.Equal(Popped("b"), await waiters[1].Reply);
+
+        // A node that was slow to answer registers its waiters again, and such a try takes the element without a wake-up (C25).
+        for (int next = 1; Volatile.Read(ref woken) == 0; next++)
+        {
+            await Run(leader, $"RPUSH k {next}");
+            Assert.Equal(Popped($"{next}"), await waiters[next].Reply);
+        }
+
         Assert.Equal(1, woken);
     }
 

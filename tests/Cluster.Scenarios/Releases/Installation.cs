@@ -79,7 +79,10 @@ internal sealed class Installation : IDisposable
                 continue;
             }
 
-            var (isSuccess, status, text) = await CallAsync(line.TrimStart('=', '!', ' '), client);
+            string call = line.TrimStart('=', '!', ' ');
+            var (isSuccess, status, text) = await CallAsync(call, client);
+            // A release only gives the expected answer, and keeps its faults: a search of 0.3.0 fails if tails are merged meanwhile.
+            if (_release is not null && !isSuccess && line[0] != '!') (isSuccess, status, text) = await CallAsync(call, client);
             Assert.True(isSuccess == (line[0] != '!'), $"{client?.Version ?? "this build"}: {line}: {status} {text}");
             facts.AddRange(Facts.Of(text.Replace(_folder.Path, "@DIR"), line[0] == '=').Prepend(status).Select(fact => $"{line}: {fact}"));
         }

@@ -42,7 +42,7 @@ public class ReleasedBehaviourScenarios(RunningBuilds builds) : IClassFixture<Ru
             where !url.Contains('{') && !url.EndsWith("openapi.json", StringComparison.Ordinal)
             where path.Value.TryGetProperty("get", out var get) && !get.GetProperty("parameters").EnumerateArray()
                 .Any(parameter => parameter.GetProperty("in").ValueEquals("query") && parameter.GetProperty("required").GetBoolean())
-            select $"GET {url}";
+            select url == "/health/stoppable" ? $"! GET {url}" : $"GET {url}"; // a cluster cannot spare its only node
         await KeepsAsync(version, build => build.RunAsync(string.Join('\n', reads)));
 
         static async Task<JsonElement> OpenApiAsync(Installation build) =>

@@ -45,6 +45,18 @@ public sealed class GeneratorTests : IAsyncLifetime
     }
 
     [Fact]
+    public void The_wait_for_the_last_reply_does_not_lower_a_rate()
+    {
+        Generator.Run(Target, new Work("push", "RPUSH jobs x", Expected.Integer) { Keys = 20 }.AsFill(), TimeSpan.Zero);
+
+        // The pop that finds the list empty ends long after the load.
+        var sample = Generator.Run(Target, new Work("pop", "BLPOP jobs 1", Expected.List) { Clients = 1 }, Moment);
+
+        Assert.InRange(Math.Round(sample.PerSecond * Moment.TotalSeconds), Math.Max(0, sample.Succeeded - 1), sample.Succeeded);
+        Assert.True(sample.Succeeded > 0, sample.FirstError);
+    }
+
+    [Fact]
     public void A_fixed_load_counts_the_wait_of_requests_that_a_slow_server_kept_from_being_sent()
     {
         // Ten requests fall due within 100 ms. Each occupies the only client for 100 ms, so the last ends 910 ms after it was due.

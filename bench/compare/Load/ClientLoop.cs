@@ -17,6 +17,7 @@ internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work wor
     private readonly Stopwatch _clock = new();
     private long _sent;
     private long _succeeded;
+    private long _succeededInTime;
 
     /// <summary>When the next request is due; null after the last.</summary>
     private TimeSpan? Next
@@ -31,6 +32,12 @@ internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work wor
 
     /// <summary>A server gets twice the time of a fixed load to work it off, and a second more.</summary>
     private bool IsTooLate => perSecond > 0 && _clock.Elapsed > 2 * duration + TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The rate of such a load leaves out the wait for its last replies, when nothing is sent any more. Valkey takes up to a second to
+    /// answer the last WAITAOF.
+    /// </summary>
+    private bool IsTimedAtFullSpeed => !work.IsFill && perSecond == 0 && duration > TimeSpan.Zero;
 
     public Sample Run()
     {
@@ -55,6 +62,7 @@ internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work wor
         for (; Next is { } due; _sent += work.Pipeline) _waits.Add(elapsed - due);
         return new Sample(_succeeded, failed, elapsed, _waits)
         {
+            PerSecond = IsTimedAtFullSpeed ? _succeededInTime / duration.TotalSeconds : _succeeded / elapsed.TotalSeconds,
             FirstError = clients.Select(entry => entry.Client.FirstError).FirstOrDefault(error => error is not null),
             IsOverloaded = isOverloaded,
         };
@@ -84,8 +92,10 @@ internal sealed class ClientLoop((Client Client, int[] Keys)[] clients, Work wor
         var client = clients[number].Client;
         client.Connection.Receive();
         if (client.TakeReplies(_keys[number].AsSpan(0, _keyCounts[number])) is not { } succeeded) return;
+        var now = _clock.Elapsed;
         _succeeded += succeeded;
-        _waits.Add(_clock.Elapsed - _dueAt[number]);
+        if (now <= duration) _succeededInTime = _succeeded;
+        _waits.Add(now - _dueAt[number]);
         _free.Enqueue(number);
     }
 }

@@ -17,7 +17,7 @@ internal sealed record Sample(long Succeeded, long Failed, TimeSpan Elapsed, His
     /// <summary>The processor time of the load generator.</summary>
     public TimeSpan ClientTime { get; init; }
 
-    public double PerSecond => Succeeded / Elapsed.TotalSeconds;
+    public double PerSecond { get; init; } = Succeeded / Elapsed.TotalSeconds;
 
     public double MicrosecondsEach => ServerTime.TotalMicroseconds / Succeeded;
 
@@ -28,6 +28,7 @@ internal sealed record Sample(long Succeeded, long Failed, TimeSpan Elapsed, His
         foreach (var part in parts) waits.Add(part.Waits);
         return new Sample(parts.Sum(part => part.Succeeded), parts.Sum(part => part.Failed), parts.Max(part => part.Elapsed), waits)
         {
+            PerSecond = parts.Sum(part => part.PerSecond),
             FirstError = parts.Select(part => part.FirstError).FirstOrDefault(error => error is not null),
             IsOverloaded = parts.Any(part => part.IsOverloaded),
         };

@@ -43,8 +43,7 @@ export const endDrain = node => confirmAction({
 
 /** Opens the dialog once the preview is known. @param {string} title @param {() => Promise<Parameters<typeof confirmAction>[0]>} plan */
 async function previewed(title, plan) {
-  const action = await plan().catch(error => ({ title, preview: notice('bad', error.message) }));
-  if (!document.querySelector('dialog')) confirmAction(action);
+  confirmAction(await plan().catch(error => ({ title, preview: notice('bad', error.message) })));
 }
 
 /** An order names a node by its id, because a new node may take its name while the dialog is open. @param {string} name */

@@ -133,6 +133,8 @@ export class Outlet {
  * @param {{ title: string, preview: Content, verb?: string, isDangerous?: boolean, run?: () => Promise<Content> }} action
  */
 export function confirmAction({ title, preview, verb, isDangerous, run }) {
+  // The page takes further clicks while a preview is being fetched.
+  if (document.querySelector('dialog[open]')) return;
   const outcome = h('div');
   const cancel = button(run ? 'Cancel' : 'Close', () => dialog.close(), { autofocus: true });
   const confirm = button(verb, async () => {

@@ -57,7 +57,8 @@ function dataSteps(url, shared, markup) {
       for (const name of ['Compact JSON', 'Save']) await visitor.click(name);
       await visitor.sees('It is saved.');
       assert.equal(await redis.get('shop:order:7'), json);
-      for (const name of ['Close', 'Delete', 'Delete']) await visitor.click(name);
+      for (const name of ['Close', 'Delete']) await visitor.click(name);
+      await visitor.confirm('Delete');
       await visitor.sees('Complete: 122 keys.');
       await visitor.click('Close');
     }),

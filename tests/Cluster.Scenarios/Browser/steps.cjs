@@ -93,7 +93,7 @@ const steps = {
     await visitor.click('Drop shop');
     await visitor.page.getByLabel('Type its name').fill('shop');
     await visitor.audit('journal-drop');
-    await visitor.page.getByRole('dialog').getByRole('button', { name: 'Drop' }).click();
+    await visitor.confirm('Drop');
     await visitor.sees('No journals');
     await visitor.click('Close');
   },
@@ -105,7 +105,7 @@ const steps = {
     await visitor.page.getByRole('cell', { name: shown }).waitFor();
     await visitor.audit('keys');
     await visitor.click('Delete');
-    await visitor.click('Delete');
+    await visitor.confirm('Delete');
     await visitor.sees('The key is deleted.');
     await visitor.click('Close');
     assert.equal(await redis.exists(key), 0);
@@ -119,7 +119,7 @@ const steps = {
     await visitor.page.getByRole('cell', { name: shown }).waitFor();
     await visitor.audit('time');
     await visitor.click('Bring back');
-    await visitor.click('Bring back');
+    await visitor.confirm('Bring back');
     await visitor.sees('The key is back.');
     await visitor.click('Close');
     assert.deepEqual(await redis.hgetall(key), { field: hostile });
@@ -211,7 +211,14 @@ const steps = {
     await visitor.audit('replace');
     await visitor.click('Replace');
     await visitor.sees(`${name} is now given-up`);
-    for (const label of ['Close', 'Drain', 'Drain']) await visitor.click(label);
+    await visitor.click('Close');
+
+    // A double click, before the preview is known, opens one dialog. A second one fails the steps below.
+    await page.getByRole('button', { name: 'Drain', exact: true }).evaluate((/** @type {HTMLElement} */ drain) => {
+      drain.click();
+      drain.click();
+    });
+    await visitor.confirm('Drain');
     while (!/ replicas=0 /.test(String(await redis.call('CLUSTER', 'PLACEMENT', name)))) await page.waitForResponse(/overview/);
     for (const label of ['Close', 'Forget']) await visitor.click(label);
     await page.getByLabel('Type its name').fill(name);
@@ -262,7 +269,8 @@ const steps = {
     assert.match(String(await redis.call('CLUSTER', 'RESHARD', 'STATUS')), /^move=0 /);
     await visitor.click('Reshard');
     await visitor.sees('Move 1 has begun.');
-    for (const name of ['Close', 'Cancel move', 'Cancel move']) await visitor.click(name);
+    for (const name of ['Close', 'Cancel move']) await visitor.click(name);
+    await visitor.confirm('Cancel move');
     await visitor.sees('an operator cancelled it');
     await visitor.click('Close');
   },

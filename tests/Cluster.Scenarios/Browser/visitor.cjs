@@ -43,6 +43,11 @@ class Visitor {
     await area.getByRole('button', { name, exact: true }).or(area.getByRole('link', { name, exact: true })).first().click();
   }
 
+  /** A dialog may open only after its preview, and the page behind it may have a button of the same name. @param {string} name */
+  confirm(name) {
+    return this.page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+  }
+
   /** Fills a field and presses Enter. @param {string} name @param {string} text */
   async enter(name, text) {
     await this.page.getByRole('textbox', { name }).fill(text);

@@ -86,6 +86,22 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
         Contents.AssertEqual(await ContentsAsync(source.Port), await ContentsAsync());
     }
 
+    [Theory]
+    [InlineData(false, false, 2, "database 5 of the cluster has keys"), InlineData(true, false, 2, "both sides have functions")]
+    [InlineData(false, true, 1, "another import has taken over"), InlineData(true, true, 1, "another import has taken over")]
+    public async Task An_importer_that_meets_foreign_data_advises_a_flush_only_if_it_has_no_successor(
+        bool isFunction, bool hasSuccessor, int code, string message)
+    {
+        using var source = await RedisServer.StartAsync("valkey-9", null, "--repl-ping-replica-period", "3600");
+        var following = ImportAsync(code, message, source.Url, "--follow");
+        await AcknowledgedAsync(source, following);
+        if (hasSuccessor) await ImportAsync(0, "clients can switch now", source.Url);
+        string[] write = isFunction ? [SampleData.Library] : ["SELECT 5", "SET k 1"];
+        await RunAsync(write);
+        await source.RunAsync(write);
+        await following;
+    }
+
     [Fact]
     public Task A_key_that_keeps_the_expiry_time_of_a_module_s_key_is_named() => ImportAsync(0, "'b': only the expiry time", "--partial",
         AppendOnlyFile("SET c 1 KEEPTTL", "JSON.SET a $ 1", $"PEXPIREAT a {SampleData.Later}", "RENAME a b", "SET b 1 KEEPTTL"));

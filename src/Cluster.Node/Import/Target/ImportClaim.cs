@@ -186,6 +186,8 @@ internal sealed class ImportClaim : IDisposable
         using var reader = new ClusterReader(Cluster);
         if (Owns(database) || _options.Flushes || (database == Functions ? reader.Libraries().Count == 0 : !reader.Scan(database).Any()))
             return 1 << database;
+        // Reads are not fenced, so the data may be a successor's. The token is checked after the read, before --flush is advised.
+        if (IsTaken) Store(Record);
         throw new NodeRefusedException(database == Functions
             ? "both sides have functions, and the source's commands could change the cluster's. --flush deletes those first"
             : $"database {database} of the cluster has keys, but the import needs it to itself. "

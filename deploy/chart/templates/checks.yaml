@@ -16,8 +16,11 @@
 {{- if and .Values.monitoring.alerts (not .Values.monitoring.podMonitor) }}
 {{- fail "monitoring: the alerts need the metrics of podMonitor" }}
 {{- end }}
-{{- /* A rollback would repeat a Job that is part of a release. */}}
-{{- if and .Values.job.task .Release.IsUpgrade }}
+{{- /*
+If a Job were part of a release, a rollback would repeat it, and the next upgrade would delete the volume claim of a restore.
+`helm template` counts as an installation too, but it gets no list from the server, not even an empty one.
+*/}}
+{{- if and .Values.job.task (or .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace "")) }}
 {{- fail "job: render Jobs with `helm template`, as docs/operations/helm-jobs.md shows" }}
 {{- end }}
 

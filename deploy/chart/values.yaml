@@ -16,6 +16,7 @@ shards: 1
 
 # Further settings of all nodes, in the syntax of hocon/reference.conf. They override those that the chart derives.
 # They are stored in a ConfigMap, so write a secret as ${VARIABLE}, and put the variable into environmentSecret.
+# Jobs do not read them, so give the archive's address in `archive`, and its keys as variables such as AWS_ACCESS_KEY_ID.
 settings: ""
 
 # A Secret whose keys become environment variables of nodes and Jobs, such as AWS_ACCESS_KEY_ID.

@@ -20,7 +20,7 @@ public sealed class ConsoleScenarios
             "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
         using var browser = await OpenAsync(cluster);
         await RunAsync(browser, "overview overview-3", "nodePage", "hostileText", "stores", "journals");
-        await RunAsync(browser, "tree", "editString", "editElements", "documents", "sql", "deleteKey");
+        await RunAsync(browser, "tree", "editString", "editElements", "shiftedList", "lostReply", "documents", "sql", "deleteKey");
         await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
         await RunAsync(browser, "bringBackByClicks", "administer", "otherOrigin", "signIn");
 

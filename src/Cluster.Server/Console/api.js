@@ -1,3 +1,5 @@
+import { hex } from './bytes.js';
+
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 /** @typedef {{ method?: string, body?: object, signal?: AbortSignal }} Options */
 /** @typedef {{ user: string | null, rights: string[], token?: string }} Session */
@@ -25,7 +27,13 @@ export function search(query) {
 /** The URL is relative, so a proxy may add a prefix. @param {string} path @param {Query} query @param {Options} options */
 export async function request(path, query = {}, { method, body, signal } = {}) {
   const token = sessionStorage.getItem('token');
-  const headers = { 'X-Requested-With': 'fetch', 'Content-Type': 'application/json', ...token && { Authorization: `Bearer ${token}` } };
+  const headers = {
+    'X-Requested-With': 'fetch',
+    'Content-Type': 'application/json',
+    ...token && { Authorization: `Bearer ${token}` },
+    // The browser repeats a request if its connection breaks. The node runs one with this ID only once.
+    ...method && { 'Cluster-Console-Request': Array.from(crypto.getRandomValues(new Uint8Array(16)), hex).join('') },
+  };
   const response = await fetch(`api/${path}${search(query)}`, { method, headers, signal, body: JSON.stringify(body) }).catch(cause => {
     throw new Error(`The node does not answer.${method ? ' The request may or may not have run.' : ''}`, { cause });
   });

@@ -88,7 +88,7 @@ export class KeyEditor {
     const commands = type === 'list' ? [`LSET ${key} ${name} ${mark}`, `LREM ${key} 1 ${mark}`]
       : [`${{ hash: 'HDEL', set: 'SREM', zset: 'ZREM' }[type]} ${key} ${quoted(name)}`];
     const warning = length === 1 && notice('warn', 'It is the last one, so the key is deleted too.');
-    this.#confirm(title, [h('p', 'mono', name, shown && `: ${shown}`), warning],
+    this.#confirm(title, [h('p', 'mono', name, shown && `: ${old}`), warning],
       () => this.#guarded([[this.#readOf(name), old]], commands), 'Remove');
   }
 
@@ -125,14 +125,19 @@ export class KeyEditor {
     return `${{ hash: 'HGET', list: 'LINDEX', set: 'SISMEMBER', zset: 'ZSCORE' }[this.value.type]} ${this.key} ${quoted(name)}`;
   }
 
-  /** The value of an element, of which the page may show only the start. @param {string} name @param {string} shown */
+  /**
+   * The page may show only the start and the length of an element, which another can share. So a dialog must show what this returns.
+   * @param {string} name
+   * @param {string} shown
+   */
   async #whole(name, shown) {
     if (unescaped(name).length > elementBytesMax) throw new Error('The console changes no field or member whose name exceeds 1 KiB.');
     if (unescaped(shown).length <= elementBytesMax) return shown;
     const reply = await this.#run([this.#readOf(name)]);
     if (reply?.omitted) throw new Error('The console changes no element of over 16 KiB.');
-    const start = (escaped = '') => word(unescaped(escaped).subarray(0, elementBytesMax));
-    if (reply?.text === undefined || start(reply.text) !== start(shown)) throw new Error('The element has changed. Open the key again.');
+    const bytes = unescaped(reply?.text ?? '');
+    const cut = Uint8Array.of(...bytes.subarray(0, elementBytesMax), ...encoded(`… (${bytes.length - elementBytesMax} more bytes)`));
+    if (reply?.text === undefined || word(cut) !== quoted(shown)) throw new Error('The element has changed. Open the key again.');
     return reply.text;
   }
 

@@ -105,7 +105,7 @@ internal sealed class NodeApi(
 
     public RequestDelegate Build(ClusterSettings settings, HttpRoute[] routes)
     {
-        var route = HttpRouter.Of(routes, new HttpGuard(settings, resp).CheckAsync);
+        var route = HttpRouter.Of(routes, new HttpGuard(settings, resp).CheckAsync, new RepeatGuard().CheckAsync);
         return context =>
         {
             var headers = context.Response.Headers;

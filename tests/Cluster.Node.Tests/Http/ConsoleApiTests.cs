@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using Cluster.Commands.Placement;
 using Cluster.Node.Configuration;
 using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Server.Http.Serving;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -209,6 +210,38 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
         foreach (string route in denied)
             Assert.Equal(HttpStatusCode.Forbidden, (await node.App.GetAsync($"{route}&db=3&lsn={lsn}")).StatusCode);
         Assert.Equal(HttpStatusCode.Forbidden, (await node.App.PostAsync($"archive/restore-key?key=read:1&lsn={lsn}", null)).StatusCode);
+    }
+
+    [Fact]
+    public async Task A_user_without_SELECT_reaches_no_other_database_on_any_route()
+    {
+        await RunAsync(node.Admin, 10, $"SET elsewhere {new string('x', 500_000)}");
+        node.WaitForArchive(10);
+        for (int i = 0; i < 20; i++) await RunAsync(node.Admin, 10, [.. Enumerable.Repeat("STRLEN elsewhere", 100)]);
+        long lsn = (await GetAsync<KeyChangesDocument>(node.Admin, "archive/changes?db=10&key=elsewhere")).Changes.Single().Lsn;
+        using var confined = await SignInAsync("-select");
+        foreach (string route in new[] { "load", "load/large-keys" })
+        {
+            Assert.DoesNotContain("elsewhere", await confined.GetStringAsync(route));
+            Assert.Contains("elsewhere", await node.Admin.GetStringAsync(route));
+        }
+
+        string version = $"db=10&key=elsewhere&lsn={lsn}";
+        foreach (string route in new[] { "keys", "keys/value", "archive/changes", "archive/value" })
+            Assert.Equal(HttpStatusCode.Forbidden, (await confined.GetAsync($"{route}?{version}")).StatusCode);
+        Assert.Equal(HttpStatusCode.Forbidden, (await confined.GetAsync("archive/changes?db=10")).StatusCode);
+        Assert.Equal(HttpStatusCode.Forbidden, (await confined.PostAsync($"archive/restore-key?{version}&replace=true", null)).StatusCode);
+        Assert.Equal(HttpStatusCode.OK, (await confined.GetAsync("archive/changes?db=0")).StatusCode);
+    }
+
+    [Fact]
+    public async Task Of_requests_with_the_same_ID_exactly_one_runs()
+    {
+        using var browser = new HttpClient { BaseAddress = node.Admin.BaseAddress };
+        browser.DefaultRequestHeaders.Add(RepeatGuard.Header, $"{Guid.NewGuid():N}");
+        var responses = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => PostAsync(browser, 11, "INCR once")));
+        Assert.Equal([200, 422, 422, 422], responses.Select(response => (int)response.StatusCode).Order());
+        Assert.Equal("1", (await RunAsync(node.Admin, 11, "GET once"))[0].Text);
     }
 
     [Theory]

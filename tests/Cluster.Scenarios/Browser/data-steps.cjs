@@ -1,5 +1,7 @@
 // The steps of ConsoleScenarios that browse and change data. Their keys are in database 4.
 const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const { connect, createServer } = require('node:net');
 
 /** @typedef {import('./visitor.cjs').Visitor} Visitor */
 
@@ -129,6 +131,48 @@ function dataSteps(url, shared, markup) {
       assert.equal(await redis.exists('set'), 0);
     }),
 
+    shiftedList: withKeys(async (visitor, redis) => {
+      const jobs = ['a', 'b', 'c', 'longer'].map(id => `${'é'.repeat(700)} job ${id}`);
+      await redis.rpush('jobs', ...jobs);
+      await openKey(visitor, 'jobs');
+      await redis.lpop('jobs');
+      await visitor.click('Remove 2');
+      await visitor.sees('The element has changed.');
+      for (const name of ['Close', 'Remove 1']) await visitor.click(name);
+      await visitor.page.getByRole('dialog').getByText(/ job c$/).waitFor();
+      await visitor.audit('remove');
+      await visitor.confirm('Remove');
+      await visitor.sees('It is removed.');
+      await visitor.click('Close');
+      assert.deepEqual(await redis.lrange('jobs', 0, -1), [jobs[1], jobs[3]]);
+    }),
+
+    /** A relay closes the connection in place of the first reply to INCR. Chromium then sends a request on a used connection again. */
+    lostReply: withKeys(async (visitor, redis) => {
+      let hasCut = false;
+      const relay = createServer(browser => {
+        const node = connect(Number(new URL(url).port), '127.0.0.1');
+        let cuts = false;
+        browser.on('data', data => cuts ||= !hasCut && data.includes('INCR')).pipe(node);
+        node.on('data', data => {
+          hasCut ||= cuts;
+          if (cuts) browser.destroy();
+          else browser.write(data);
+        });
+        browser.on('error', () => node.destroy()).on('close', () => node.destroy());
+        node.on('error', () => browser.destroy());
+      });
+      await once(relay.listen(0, '127.0.0.1'), 'listening');
+      const page = await visitor.page.context().newPage();
+      await page.goto(`http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (relay.address()).port}/#/command?db=4`);
+      await page.getByRole('textbox', { name: 'Command' }).fill('INCR once');
+      await page.keyboard.press('Enter');
+      await page.getByText('may or may not have run').waitFor();
+      await page.close();
+      relay.unref().close();
+      assert.equal(await redis.get('once'), '1');
+    }),
+
     async documents(visitor) {
       const lines = Array.from({ length: 23 }, (_, index) => `{"_id":${index + 1},"account":${big},"lines":[{"item":"pen","count":2}]}`);
       assert((await fetch(`${url}/api/buckets/orders/documents`, { method: 'POST', body: lines.join('\n') })).ok);
@@ -169,6 +213,16 @@ function dataSteps(url, shared, markup) {
       await visitor.sees('103 left;');
       await run('BEGIN');
       await visitor.sees('No transaction is open');
+      for (const setting of ['PRAGMA foreign_keys(0)', '/* safe */ pragma secure_delete = ON']) {
+        await run(setting);
+        await visitor.sees('This has no effect');
+        await run(`PRAGMA table_info("${markup}") -- a = b`);
+        await visitor.sees('6 rows');
+      }
+      await run('CREATE TABLE temp.saved AS SELECT 1');
+      await visitor.confirm('Run');
+      await visitor.sees('This has no effect');
+      await visitor.click('Close');
       await run('SELECT * FROM nowhere');
       await visitor.sees('no such table: nowhere');
     },

@@ -57,6 +57,12 @@ internal sealed record Caller(User? User, Func<bool> IsValid)
     /// <summary>By the rules on keys and databases alone.</summary>
     public bool MayRead(int database, ReadOnlySpan<byte> key) => User is not null && User.Restrictions?.AllowRead(database, key) != false;
 
+    /// <summary>A connection begins in database 0, so a user without SELECT reaches no other.</summary>
+    public bool MaySelect(int database) => database == 0 || MayRun(0, "SELECT"u8.ToArray(), Encoding.ASCII.GetBytes($"{database}"));
+
+    /// <summary>Whether a list may name that key.</summary>
+    public bool MaySee(int database, ReadOnlySpan<byte> key) => MayRead(database, key) && MaySelect(database);
+
     /// <summary>Whether the client port would let it run that command.</summary>
     public bool MayRun(int database, params byte[][] words)
     {

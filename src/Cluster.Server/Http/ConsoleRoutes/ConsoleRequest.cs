@@ -61,7 +61,7 @@ internal sealed class ConsoleRequest(HttpContext context)
     /// <summary>For work that stands for a command but does not pass the command path as the caller.</summary>
     public void Require(params object[] command)
     {
-        if (!Caller.MayRun(Database, Words(command)))
-            throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not run {command[0]} here");
+        object? denied = !Caller.MaySelect(Database) ? "SELECT" : !Caller.MayRun(Database, Words(command)) ? command[0] : null;
+        if (denied is not null) throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not run {denied} here");
     }
 }

@@ -23,7 +23,7 @@ internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func
         var asking = peers.AskOthersAsync<LargeKeysDocument>(resp, request.Context);
         var own = await SearchAsync(request.Aborted).ConfigureAwait(false);
         var all = (await asking.ConfigureAwait(false)).Select(other => other.Answer).OfType<LargeKeysDocument>().Append(own).ToList();
-        var keys = all.SelectMany(part => part.Keys).Where(row => request.Caller.MayRead(row.Database, ByteText.Parse(row.Key)))
+        var keys = all.SelectMany(part => part.Keys).Where(row => request.Caller.MaySee(row.Database, ByteText.Parse(row.Key)))
             .OrderByDescending(row => row.Bytes).DistinctBy(row => (row.Database, row.Key));
         int[] shards = [.. all.SelectMany(part => part.Shards).Distinct().Order()];
         return new([.. keys.Take(KeysMax)], shards, shards.Length == resp.Backend?.Router.Map.Serving.Length);

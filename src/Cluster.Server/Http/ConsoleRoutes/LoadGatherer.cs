@@ -41,7 +41,7 @@ internal sealed class LoadGatherer(RespServices resp, PeerClient peers)
             .Any(selector => selector.ReadsAllKeys && Enumerable.Range(0, Databases.Count).All(selector.Databases.Allow)) != false;
         return row with
         {
-            HotKeys = [.. row.HotKeys.Where(hot => caller.MayRead(hot.Database, ByteText.Parse(hot.Key)))],
+            HotKeys = [.. row.HotKeys.Where(hot => caller.MaySee(hot.Database, ByteText.Parse(hot.Key)))],
             Clients = caller.MayRun(0, ConsoleRequest.Words("CLIENT", "LIST")) ? row.Clients : null,
             SlowLog = !caller.MayRun(0, ConsoleRequest.Words("SLOWLOG", "GET")) ? null
                 : [.. row.SlowLog!.Select(slow => seesArguments ? slow : slow with { Words = [slow.Words[0], "(arguments hidden)"] })],

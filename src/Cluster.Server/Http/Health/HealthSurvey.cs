@@ -14,7 +14,7 @@ internal sealed record NodeFindings(
     /// <summary>Without the names of keys that the caller may not read.</summary>
     public NodeFindings For(Caller caller) => this with
     {
-        CrossShard = CrossShard?.Select(one => one with { Keys = Array.FindAll(one.Keys, key => caller.MayRead(key.Database, key.Name)) })
+        CrossShard = CrossShard?.Select(one => one with { Keys = Array.FindAll(one.Keys, key => caller.MaySee(key.Database, key.Name)) })
             .ToArray(),
     };
 

@@ -19,15 +19,15 @@ internal static class HttpRouter
     private static readonly IMeterFactory Meters =
         new ServiceCollection().AddMetrics().BuildServiceProvider().GetRequiredService<IMeterFactory>();
 
-    /// <param name="guard">Middleware between the choice of a route and its handler.</param>
-    public static RequestDelegate Of(IEnumerable<HttpRoute> routes, Func<HttpContext, RequestDelegate, Task>? guard = null)
+    /// <param name="guards">Middleware between the choice of a route and its handler.</param>
+    public static RequestDelegate Of(IEnumerable<HttpRoute> routes, params Func<HttpContext, RequestDelegate, Task>[] guards)
     {
         // These services hold only memory, so nothing has to dispose them.
         var services = new ServiceCollection()
             .AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance).AddSingleton(typeof(ILogger<>), typeof(NullLogger<>))
             .AddSingleton(Events).AddSingleton(Meters).AddOptions().AddRoutingCore().AddSingleton<MatcherPolicy, ExactSpelling>();
         var application = new ApplicationBuilder(services.BuildServiceProvider()).UseRouting();
-        if (guard is not null) application.Use(guard);
+        foreach (var guard in guards) application.Use(guard);
         return application.UseEndpoints(table => table.DataSources.Add(new DefaultEndpointDataSource(routes.Select(EndpointOf)))).Build();
     }
 

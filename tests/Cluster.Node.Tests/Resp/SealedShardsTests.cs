@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Resharding.Planning;
 using Xunit;
 
@@ -128,6 +129,24 @@ public sealed class SealedShardsTests : IAsyncLifetime
 
         static ShardMap Split(ShardMap map) =>
             map.WithMoveTo(RangePlanner.Plan(map, map.Moves + 1, new(MoveGoal.Split, map.Serving[0])).Ranges);
+    }
+
+    [Theory, InlineData("DEL"), InlineData("EXISTS")]
+    public async Task The_one_key_that_a_child_gets_of_a_count_neither_objects_to_the_next_move_nor_is_parted_by_it(string command)
+    {
+        var (map, next) = (ShardMap.Initial(1), ShardMap.Initial(16));
+        var shards = new FakeShards(map.WithMoveTo(RangePlanner.Plan(map, 1, new(MoveGoal.Split, 0)).Ranges));
+        await using var client = new RespClient(shards);
+        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
+        for (int shard = 0; shard < 3; shard++) shards.Hold(shard);
+        await client.SendAsync($"{command} a b\r\n");
+        Assert.True(await shards.ArrivedAsync());
+        shards.Seal(0);
+        Assert.True(await shards.ArrivedAsync() && await shards.ArrivedAsync());
+        var seen = Array.ConvertAll([1, 2], child =>
+            (CommandHome.NameOf(shards.Held(child), 0), CommandHome.Of(shards.Held(child), 0, next, from: 0)));
+        Array.ForEach([1, 2], shards.LetGo);
+        Assert.Equal([(null, next.ShardOf(0, "b"u8)), (null, next.ShardOf(0, "a"u8))], seen);
     }
 
     [Fact]

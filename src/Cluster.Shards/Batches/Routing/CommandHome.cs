@@ -69,8 +69,7 @@ internal static class CommandHome
     {
         if (batch[index].Kind != CommandKind.Transaction || new TransactionReader(batch.Value(index)).NextWatch()) return false;
         var commands = CommandsOf(batch, index);
-        bool isCount = commands.Count > 2 && IsOpening(commands);
-        for (int i = 1; i < commands.Count; i++) isCount &= commands[i].Kind is CommandKind.Delete or CommandKind.Exists;
+        bool isCount = AreCount(commands);
         commands.Release();
         return isCount;
     }
@@ -86,8 +85,14 @@ internal static class CommandHome
     private static int? NumberOf(ReadOnlySpan<byte> database) =>
         StrictInteger.TryParse(database, out long number) && number is >= 0 and < Databases.Count ? (int)number : null;
 
-    private static bool IsOpening(CommandBatch commands) =>
-        commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
+    /// <summary>The opening and its keys. There may be only one, because <see cref="Rerouting"/> splits a count by shard.</summary>
+    private static bool AreCount(CommandBatch commands)
+    {
+        bool isCount = commands.Count > 1 && commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call
+            && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
+        for (int i = 1; isCount && i < commands.Count; i++) isCount = commands[i].Kind is CommandKind.Delete or CommandKind.Exists;
+        return isCount;
+    }
 
     /// <summary>Without a map, each hash slot is a home of its own.</summary>
     private static int OfKeys(CommandBatch batch, int index, ShardMap? map, ref int databases, List<SampleKey>? found = null)
@@ -110,7 +115,7 @@ internal static class CommandHome
                 for (var reader = new TransactionReader(batch.Value(index)); reader.NextWatch();)
                     home = Join(home, OfKey(map, reader.Database, reader.Key, ref databases, found));
                 var commands = CommandsOf(batch, index);
-                for (int i = commands.Count > 2 && IsOpening(commands) ? 1 : 0; i < commands.Count; i++)
+                for (int i = AreCount(commands) ? 1 : 0; i < commands.Count; i++)
                     home = Join(home, OfKeys(commands, i, map, ref databases, found));
                 commands.Release();
                 return home;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
@@ -25,9 +26,10 @@ internal sealed class DepositLoad : IAsyncDisposable
             {
                 acknowledged.Enqueue((await instances[random.Next(instances.Length)].DepositAsync(account, amount), amount));
             }
-            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException or SocketException)
             {
                 // The outcome is unknown: the deposit may appear, at most once.
+                // HttpClient does not wrap the SocketException of a server that is killed just after it has accepted.
             }
         }
     })];

@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Move;
 using Cluster.Scenarios.Workloads;
 using Xunit;
 using Xunit.Abstractions;
@@ -88,6 +89,28 @@ public sealed class ClockScenarios(ITestOutputHelper output) : IDisposable
         clock.Set(offset);
         await seed.StartAsync();
         await Poll.UntilAsync("it has joined", () => node.Log.Find(0, "linked with seed").Length > 0);
+    }
+
+    [Theory]
+    [InlineData("cluster.max-clock-skew=500ms", 20)]
+    [InlineData(Contents.KeepsDates, 0)]
+    public async Task A_step_of_the_clock_moves_an_expiry_date_only_if_it_exceeds_the_permitted_skew(string skew, int moved)
+    {
+        const long date = 9_999_999_999;
+        const int step = 20;
+        using var node = new Member("node", Path.Combine(_folder.Path, "node"), 0, skew);
+        var clock = new WallClock(node, _folder.Path);
+        await node.StartAsync();
+        using var client = node.Connect();
+        Assert.True((await client.AnswerAsync("SET", "key", "value", "EXAT", $"{date}")).IsOk);
+        clock.Set(step);
+
+        // TIME gives the machine's clock, but to a script the time of day.
+        await Poll.UntilAsync("the node follows", async () =>
+            (await client.AnswerAsync("EVAL", "return redis.call('TIME')[1]", "0")).Text is var seconds
+            && long.Parse(seconds) > DateTimeOffset.UtcNow.ToUnixTimeSeconds() + step / 2 ? null : seconds);
+        long actual = long.Parse((await client.AnswerAsync("PEXPIRETIME", "key")).Text);
+        Assert.InRange(actual - 1000 * date, 990 * moved, 1010 * moved);
     }
 
     private static async Task RestartAsync(Member node, WallClock clock, int offset)

@@ -1,5 +1,6 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Move;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
@@ -14,7 +15,8 @@ public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper outp
     public async Task Random_commands_get_the_replies_of_Redis()
     {
         // No leader may change: that would end a WATCH.
-        using var cluster = new ThreeNodes("cluster.election-timeout=5s", "cluster.write-timeout=15s", "cluster.balance-leaders-after=0s");
+        using var cluster = new ThreeNodes(
+            "cluster.election-timeout=5s", "cluster.write-timeout=15s", "cluster.balance-leaders-after=0s", Contents.KeepsDates);
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         int port = Ports.Take();

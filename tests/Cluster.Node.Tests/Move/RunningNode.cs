@@ -1,4 +1,5 @@
 using Cluster.Node.Tests.Processes;
+using Cluster.Scenarios.Move;
 using Xunit;
 using Folder = Cluster.Scenarios.Harness.Folder;
 
@@ -14,7 +15,7 @@ public sealed class RunningNode : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _process = NodeProcess.StartNode(_folder.Path, "cluster.shards=3", "cluster.write-timeout=30s");
+        _process = NodeProcess.StartNode(_folder.Path, "cluster.shards=3", "cluster.write-timeout=30s", Contents.KeepsDates);
         Port = (await _process.ReadyAsync()).Resp.Port;
     }
 

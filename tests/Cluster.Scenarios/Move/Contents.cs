@@ -7,6 +7,12 @@ namespace Cluster.Scenarios.Move;
 /// <summary>What a server holds, read with the ordinary commands of each type. It shares nothing with import, export or DUMP.</summary>
 internal static class Contents
 {
+    /// <summary>
+    /// For a node whose expiry dates are compared with those of Redis. When the machine's clock is set, as after a pause of a virtual
+    /// machine, Redis keeps a key's date, and a node keeps its time to live (docs/design/time.md). Up to this skew it does as Redis.
+    /// </summary>
+    public const string KeepsDates = "cluster.max-clock-skew=1m";
+
     /// <summary>Arguments are separated by spaces. A tab stands for a space within one.</summary>
     public static string[] WordsOf(string command) => [.. command.Split(' ').Select(word => word.Replace('\t', ' '))];
 

@@ -1,3 +1,4 @@
+using Cluster.ObjectStores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Actors.Archive;
@@ -9,7 +10,7 @@ internal sealed class ArchiveHeartbeat(ArchiveContext archive) : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    private readonly HttpClient _client = new() { Timeout = Patience };
+    private readonly HttpClient _client = new(new SocketErrorHandler(new HttpClientHandler())) { Timeout = Patience };
 
     /// <summary>The maximum age of an unarchived record. One late upload should not page anyone.</summary>
     private TimeSpan GapMax => archive.Settings.RpoTarget * 5 + TimeSpan.FromSeconds(30);

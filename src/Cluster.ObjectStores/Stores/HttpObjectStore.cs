@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Cluster.Storage;
 
@@ -142,7 +143,7 @@ internal abstract class HttpObjectStore : IProbedStore
         HttpRequestException { StatusCode: { } status } => (ObjectStoreException.ProblemOf((int)status), error.Message),
         HttpRequestException { InnerException: { } cause, HttpRequestError: not HttpRequestError.ConnectionError } =>
             (ObjectStoreProblem.Unavailable, $"{error.Message} ({cause.Message})"),
-        HttpRequestException or IOException or TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
+        HttpRequestException or IOException or SocketException or TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
         System.Xml.XmlException or System.Text.Json.JsonException => (ObjectStoreProblem.Unavailable, "the response cannot be parsed"),
         _ => (ObjectStoreProblem.Invalid, error.Message),
     };

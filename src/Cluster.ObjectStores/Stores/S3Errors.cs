@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Amazon.Runtime;
 using Amazon.S3;
 using Cluster.Storage;
@@ -55,8 +56,8 @@ internal static class S3Errors
                 $"no credentials were issued: {answer.Message} ({answer.ErrorCode}, {(int)answer.StatusCode})"),
             TimeoutException => (ObjectStoreProblem.Unavailable, error.Message),
             OperationCanceledException => (ObjectStoreProblem.Unavailable, "the request timed out"),
-            AmazonClientException { InnerException: HttpRequestException or IOException } or HttpRequestException or IOException =>
-                (ObjectStoreProblem.Unavailable, error.Message),
+            AmazonClientException { InnerException: HttpRequestException or IOException or SocketException }
+                or HttpRequestException or IOException or SocketException => (ObjectStoreProblem.Unavailable, error.Message),
 
             // The response was truncated, or came from a proxy.
             System.Xml.XmlException => (ObjectStoreProblem.Unavailable, $"the response cannot be parsed: {error.Message}"),

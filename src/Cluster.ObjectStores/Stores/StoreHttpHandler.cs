@@ -5,7 +5,7 @@ namespace Cluster.ObjectStores.Stores;
 /// <summary>Aborts a stalled request with a <see cref="TimeoutException"/>. A slow request that makes progress is never aborted.</summary>
 /// <param name="isDownload">Whether a GET with this query asks for an object's content.</param>
 internal class StoreHttpHandler(HttpMessageHandler transport, RetryPolicy policy, UploadMeter meter, Func<string, bool> isDownload)
-    : DelegatingHandler(transport)
+    : DelegatingHandler(new SocketErrorHandler(transport))
 {
     /// <summary>A full page of a listing has a few MiB.</summary>
     private const int DocumentBytesMax = 64 << 20;

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
+using Cluster.ObjectStores;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http;
@@ -70,10 +71,10 @@ internal sealed class PeerClient(SharedSecrets secrets)
     private static Guid? LinkedNode(string host) =>
         host.EndsWith(LinkDomain, StringComparison.Ordinal) ? Guid.Parse(host[..^LinkDomain.Length]) : null;
 
-    private SocketsHttpHandler CreateHandler(TimeSpan timeout) => new()
+    private SocketErrorHandler CreateHandler(TimeSpan timeout) => new(new SocketsHttpHandler
     {
         ConnectTimeout = timeout, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), UseProxy = false, ConnectCallback = ConnectAsync,
-    };
+    });
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {

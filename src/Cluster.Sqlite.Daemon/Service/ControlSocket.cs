@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Cluster.Node.Configuration;
+using Cluster.ObjectStores;
 using Cluster.Storage.Platform;
 
 namespace Cluster.Sqlite.Daemon.Service;
@@ -36,7 +37,8 @@ internal static class ControlSocket
     public static HttpClient CreateClient(string path)
     {
         var address = AddressOf(path);
-        return new(new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync }) { BaseAddress = new("http://localhost/") };
+        var transport = new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync };
+        return new(new SocketErrorHandler(transport)) { BaseAddress = new("http://localhost/") };
 
         async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
         {

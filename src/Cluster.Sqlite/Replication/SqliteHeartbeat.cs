@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Cluster.ObjectStores;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Sqlite;
@@ -27,7 +28,7 @@ public sealed class SqliteHeartbeat(Uri url, TimeSpan interval, Func<IEnumerable
         if (statuses().ToList() is not [_, ..] all || !all.All(status => DateTimeOffset.UtcNow - status.LastSyncAt < interval)) return;
 
         _sentAt = Stopwatch.GetTimestamp();
-        using var client = new HttpClient { Timeout = TimeSpan.FromSeconds(30) };
+        using var client = new HttpClient(new SocketErrorHandler(new HttpClientHandler())) { Timeout = TimeSpan.FromSeconds(30) };
         try
         {
             using var response = await client.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);

@@ -3,6 +3,7 @@ using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Archive.Verify;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Archive;
@@ -40,6 +41,19 @@ public sealed class ArchiveHeartbeatTests
         Assert.Contains(
             "heartbeat-url", (await Assert.ThrowsAsync<ObjectStoreException>(() => heartbeat.BeatAsync(CancellationToken.None))).Message,
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_monitor_that_resets_connections_counts_as_unavailable()
+    {
+        using var monitor = new ResettingServer();
+        await using var archive = Archive(monitor.Url);
+        using var heartbeat = new ArchiveHeartbeat(archive);
+        for (int call = 0; call < ResettingServer.Calls; call++)
+        {
+            var failure = await Assert.ThrowsAsync<ObjectStoreException>(() => heartbeat.BeatAsync(CancellationToken.None));
+            Assert.Equal(ObjectStoreProblem.Unavailable, failure.Problem);
+        }
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using Cluster.Node.Configuration;
+using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
 
 namespace Cluster.Node.Verbs.Administration;
@@ -188,7 +189,7 @@ internal static class AdminClient
             BaseAddress = root, Timeout = patience,
         };
 
-    public static SocketsHttpHandler NewTransport(bool followsRedirects)
+    public static HttpMessageHandler NewTransport(bool followsRedirects)
     {
         var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = followsRedirects };
         handler.ConnectCallback = (context, cancellation) =>
@@ -196,7 +197,7 @@ internal static class AdminClient
             var url = context.InitialRequestMessage.RequestUri!;
             return ConnectAsync(url.IdnHost, url.Port, hasTls: url.Scheme == "https", mayBeProxy: true, cancellation);
         };
-        return handler;
+        return new SocketErrorHandler(handler);
     }
 
     private static async ValueTask<Stream> ConnectAsync(string host, int port, bool hasTls, bool mayBeProxy, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Stores;
+using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -77,6 +78,22 @@ public sealed class StoreAddressTests
         var address = StoreAddress.Parse("s3://arn:aws:s3:eu-west-1:123456789012:accesspoint/point/a/b?endpoint=http://localhost");
         await using var store = await address.With("key", "secret", () => route).OpenAsync(new RetryPolicy());
         Assert.Equal(("a/b", "point-123456789012.localhost", StoreProtections.All), (address.Prefix, route.Host, store.Protections));
+    }
+
+    [Theory]
+    [InlineData("s3://bucket?region=us-east-1&", "key", "secret")]
+    [InlineData("abs://account@container?", null, "c2VjcmV0")]
+    [InlineData("gs://bucket?", null, null)]
+    public async Task A_server_that_resets_connections_counts_as_unavailable(string address, string? key, string? secret)
+    {
+        using var server = new ResettingServer();
+        await using var store = StoreAddress.Parse($"{address}endpoint={server.Url}").With(key, secret)
+            .OpenForReading(new RetryPolicy { Attempts = 1 });
+        for (int call = 0; call < ResettingServer.Calls; call++)
+        {
+            var failure = await Assert.ThrowsAsync<ObjectStoreException>(() => store.FindAsync("a"));
+            Assert.Equal(ObjectStoreProblem.Unavailable, failure.Problem);
+        }
     }
 
     [Fact]

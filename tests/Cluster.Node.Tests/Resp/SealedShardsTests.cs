@@ -149,6 +149,20 @@ public sealed class SealedShardsTests : IAsyncLifetime
         Assert.Equal([(null, next.ShardOf(0, "b"u8)), (null, next.ShardOf(0, "a"u8))], seen);
     }
 
+    [Theory, InlineData("TYPE"), InlineData("type")]
+    public async Task A_transaction_that_begins_with_the_type_of_the_empty_key_is_not_taken_for_a_count(string command)
+    {
+        var shards = new FakeShards(ShardMap.Initial(1));
+        await using var client = new RespClient(shards);
+        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
+        shards.Hold(0);
+        await client.SendAsync($"MULTI\r\n{command} \"\"\r\nEXISTS a\r\nEXEC\r\n");
+        Assert.True(await shards.ArrivedAsync());
+        var seen = (CommandHome.NameOf(shards.Held(0), 0), CommandHome.Of(shards.Held(0), 0, ShardMap.Initial(16), from: 0));
+        shards.LetGo(0);
+        Assert.Equal(("MULTI", CommandHome.Several), seen);
+    }
+
     [Fact]
     public async Task An_exception_while_rerouting_is_reported_and_the_command_gets_an_error()
     {

@@ -17,7 +17,10 @@ internal sealed class KeyRouter(CommandRouter router)
     private const int AtomicKeysMax = 64 * 1024;
 
     /// <summary>The first command of each transaction. With a data command in it, a shard may use a worker (C19).</summary>
-    private static readonly ArgumentList Opening = NewOpening();
+    private static readonly ArgumentList Opening = OnEmptyKey("TYPE"u8);
+
+    /// <summary>The same command in a client's transaction, where its key counts as any other.</summary>
+    private static readonly ArgumentList NoOpening = OnEmptyKey("type"u8);
 
     private Dictionary<int, CommandBatch>? _keysByShard;
 
@@ -55,6 +58,7 @@ internal sealed class KeyRouter(CommandRouter router)
             return;
         }
 
+        if (router.IsCollecting && CommandHome.OpensCount(arguments)) arguments = NoOpening.Arguments;
         var keys = router.KeysOf(command, arguments);
         if (!AreOfOneShard(keys, arguments))
         {
@@ -130,12 +134,12 @@ internal sealed class KeyRouter(CommandRouter router)
         return true;
     }
 
-    private static ArgumentList NewOpening()
+    private static ArgumentList OnEmptyKey(ReadOnlySpan<byte> name)
     {
-        var opening = new ArgumentList();
-        opening.Add("TYPE"u8);
-        opening.Add(default);
-        return opening;
+        var command = new ArgumentList();
+        command.Add(name);
+        command.Add(default);
+        return command;
     }
 
     /// <summary>The values of Get make an array. Other replies are added up.</summary>

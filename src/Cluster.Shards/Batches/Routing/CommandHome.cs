@@ -74,6 +74,9 @@ internal static class CommandHome
         return isCount;
     }
 
+    /// <summary>Whether it is the first command of such a transaction. A client's own travels in lower case.</summary>
+    public static bool OpensCount(CommandArguments call) => call.Count == 2 && call[1].IsEmpty && call[0].SequenceEqual("TYPE"u8);
+
     /// <summary>The caller releases it.</summary>
     public static CommandBatch CommandsOf(CommandBatch batch, int index)
     {
@@ -88,8 +91,7 @@ internal static class CommandHome
     /// <summary>The opening and its keys. There may be only one, because <see cref="Rerouting"/> splits a count by shard.</summary>
     private static bool AreCount(CommandBatch commands)
     {
-        bool isCount = commands.Count > 1 && commands[0].Kind == CommandKind.Call && commands.CallArguments(0) is { Count: 2 } call
-            && call.Is(0, "TYPE"u8) && call[1].IsEmpty;
+        bool isCount = commands.Count > 1 && commands[0].Kind == CommandKind.Call && OpensCount(commands.CallArguments(0));
         for (int i = 1; isCount && i < commands.Count; i++) isCount = commands[i].Kind is CommandKind.Delete or CommandKind.Exists;
         return isCount;
     }

@@ -15,7 +15,6 @@ import {
 const [rowsMax, charactersMax] = [100, 1000];
 const quotedOrComment = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*]|--.*|\/\*[^]*?(?:\*\/|$)/g;
 const tables = "SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY 1 LIMIT 1000";
-const temporary = { type: 'execute', stmt: { sql: 'SELECT 1 FROM temp.sqlite_schema LIMIT 1' } };
 
 /** With spaces for comments and quoted text. @param {string} sql */
 const bareOf = sql => sql.replace(quotedOrComment, found => ' '.repeat(found.length));
@@ -29,18 +28,15 @@ const bareOf = sql => sql.replace(quotedOrComment, found => ' '.repeat(found.len
  * @returns {Promise<Result>}
  */
 async function send(database, type, sql, signal) {
-  const requests = [type === 'describe' ? { type, sql } : { type, stmt: { sql } }, { type: 'get_autocommit' }, temporary];
+  const requests = [type === 'describe' ? { type, sql } : { type, stmt: { sql } }, { type: 'get_autocommit' }];
   const body = { requests: [...requests, { type: 'close' }] };
-  const { results: [first, state, made] } = await ask(`sqlite/${database}/v3/pipeline`, {}, { method: 'POST', body, signal });
+  const { results: [first, state] } = await ask(`sqlite/${database}/v3/pipeline`, {}, { method: 'POST', body, signal });
   if (first.error) throw new Error(first.error.message);
   if (state.response?.is_autocommit === false)
     throw new Error('No transaction is open: the console commits each statement by itself. Use a client for a transaction.');
-  /** @type {Result} */
-  const result = first.response.result;
-  const isSetting = result.is_readonly && (result.cols.length === 0 || /^\s*pragma\b[^;]*=/i.test(bareOf(sql)));
-  if (type === 'execute' && (isSetting || made.response?.result.rows.length > 0))
+  if (first.response.result.is_transient)
     throw new Error('This has no effect: each statement gets a new connection. Use a client for settings and temporary objects.');
-  return result;
+  return first.response.result;
 }
 
 /** @param {Cell | undefined} cell @returns {Content} */

@@ -68,6 +68,26 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(lines[0].Baton(), "COMMIT"))).Summary());
     }
 
+    [Theory]
+    [InlineData("transient", "PRAGMA foreign_keys = OFF|pragma main.secure_delete(1)|PRAGMA busy_timeout(5)|PRAGMA journal_mode = off")]
+    [InlineData("transient", "CREATE TEMP TABLE u(a)|CREATE TABLE temp.u AS SELECT * FROM t|CREATE TEMP VIEW w AS SELECT 1")]
+    [InlineData("transient", "CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN DELETE FROM t; END|CREATE VIRTUAL TABLE temp.f USING fts5(a)")]
+    [InlineData("transient", "/* main */ create trigger temp.g AFTER INSERT ON t BEGIN DELETE FROM t; END")]
+    [InlineData("reads", "PRAGMA foreign_keys|PRAGMA table_info = t|PRAGMA integrity_check = 10|PRAGMA wal_checkpoint(TRUNCATE)")]
+    [InlineData("reads", "SELECT * FROM temp.sqlite_schema|DROP TRIGGER IF EXISTS absent")]
+    [InlineData("writes", "PRAGMA optimize = 0x10002|PRAGMA optimize|PRAGMA user_version = 3|VACUUM|ANALYZE|INSERT INTO t VALUES(1)")]
+    [InlineData("writes", "DROP TABLE t|ALTER TABLE t RENAME TO u|ALTER TABLE t RENAME v TO w|ALTER TABLE t ADD w|CREATE INDEX i ON t(v)")]
+    [InlineData("writes", "CREATE TABLE u AS SELECT * FROM temp.sqlite_schema|CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END")]
+    public async Task A_description_tells_whether_a_statement_reads_writes_or_changes_only_its_connection(string kind, string statements)
+    {
+        foreach (string sql in statements.Split('|'))
+        {
+            var found = (await PostAsync(Body(null, $$"""{"type": "describe", "sql": "{{sql}}"}""", Close))).Result(0);
+            string lasting = found.GetProperty("is_readonly").GetBoolean() ? "reads" : "writes";
+            Assert.Equal($"{sql}: {kind}", $"{sql}: {(found.TryGetProperty("is_transient", out _) ? "transient" : lasting)}");
+        }
+    }
+
     [Fact]
     public async Task A_malformed_request_runs_nothing()
     {

@@ -213,16 +213,12 @@ function dataSteps(url, shared, markup) {
       await visitor.sees('103 left;');
       await run('BEGIN');
       await visitor.sees('No transaction is open');
-      for (const setting of ['PRAGMA foreign_keys(0)', '/* safe */ pragma secure_delete = ON']) {
+      for (const setting of ['PRAGMA foreign_keys(0)', '/* safe */ pragma secure_delete = ON', 'CREATE TABLE temp.saved AS SELECT 1']) {
         await run(setting);
         await visitor.sees('This has no effect');
-        await run(`PRAGMA table_info("${markup}") -- a = b`);
+        await run(`PRAGMA table_info = "${markup}"`);
         await visitor.sees('6 rows');
       }
-      await run('CREATE TABLE temp.saved AS SELECT 1');
-      await visitor.confirm('Run');
-      await visitor.sees('This has no effect');
-      await visitor.click('Close');
       await run('SELECT * FROM nowhere');
       await visitor.sees('no such table: nowhere');
     },

@@ -11,7 +11,7 @@ internal sealed record SqlColumn(string Name, string? DeclaredType, string? Tabl
 internal sealed record StatementResult(
     SqlColumn[] Columns, RowRange Rows, long AffectedRows, long? LastRowid, bool IsReadOnly, bool? HasSnapshot);
 
-internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly);
+internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Columns, bool IsExplain, bool IsReadOnly, bool IsTransient);
 
 /// <summary>
 /// Writes the outcomes of requests as Hrana's JSON. An outcome is a result, a description, a <see cref="StatementException"/>, the
@@ -122,6 +122,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 List("cols", description.Columns, Value);
                 json.WriteBoolean("is_explain", description.IsExplain);
                 json.WriteBoolean("is_readonly", description.IsReadOnly);
+                if (description.IsTransient) json.WriteBoolean("is_transient", true);
                 break;
             case object?[] steps:
                 List("step_results", steps.Select(step => step as StatementResult), Value);

@@ -32,6 +32,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
 
     public bool ReadsTable { get; private set; }
 
+    public bool CreatesTemporary { get; private set; }
+
     public bool CreatesView { get; private set; }
 
     /// <summary>A trigger calls changes(), which counts the rows of that trigger's last step.</summary>
@@ -40,7 +42,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
     public void BeginCompiling(string keyword, bool hasZone)
     {
         (_keyword, _hasZone, _isRunning, _stackStart) = (keyword, hasZone, false, StackPosition());
-        (Refusal, Pragma, Answer, IsTemporary, CreatesView, CountsInTrigger, ReadsTable) = (null, null, null, null, false, false, false);
+        (Refusal, Pragma, Answer, IsTemporary) = (null, null, null, null);
+        CreatesTemporary = CreatesView = CountsInTrigger = ReadsTable = false;
     }
 
     public void BeginRunning() => (Refusal, _isRunning, _stackStart) = (null, true, StackPosition());
@@ -66,6 +69,7 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         ReadsTable |= action is SQLITE_READ or SQLITE_PRAGMA;
         HasUsedTemporary |= isTemporary && action != SQLITE_READ;
         if (action is SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE) IsTemporary = isTemporary && IsTemporary != false;
+        CreatesTemporary |= action == SQLITE_INSERT && isTemporary && _keyword == "CREATE";
         CreatesView |= action is SQLITE_CREATE_VIEW or SQLITE_CREATE_TEMP_VIEW;
         CountsInTrigger |= action == SQLITE_FUNCTION && trigger is not null && second == "changes";
         string? refusal = (action, first, second) switch

@@ -136,10 +136,11 @@ internal sealed class SqlConnection : IDisposable
             }
 
             string? pragma = _authorizer.Pragma?.Name;
+            bool isSetting = pragma is not null && (_authorizer.Answer is not null || SqlRules.Settings.ContainsKey(pragma));
             return new SqlStatement(handle, keyword)
             {
-                Pragma = pragma, IsTemporary = _authorizer.IsTemporary == true,
-                IsSetting = pragma is not null && (_authorizer.Answer is not null || SqlRules.Settings.ContainsKey(pragma)),
+                Pragma = pragma, IsTemporary = _authorizer.IsTemporary == true, IsSetting = isSetting,
+                IsTransient = _authorizer.CreatesTemporary || (isSetting && _authorizer.Pragma is (not "wal_checkpoint", not null)),
             };
         }
         catch

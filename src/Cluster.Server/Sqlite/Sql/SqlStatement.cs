@@ -29,6 +29,9 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     /// <summary>A pragma that concerns only its connection.</summary>
     public bool IsSetting { get; init; }
 
+    /// <summary>It gives such a pragma a value, or creates a temporary object.</summary>
+    public bool IsTransient { get; init; }
+
     /// <summary>It writes only temporary objects.</summary>
     public bool IsTemporary { get; init; }
 
@@ -63,7 +66,7 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     {
         string?[] parameters = [.. Enumerable.Range(1, sqlite3_bind_parameter_count(handle)).Select(NameOf)];
         budget.Add(parameters.Sum(name => NameBytes + (name?.Length ?? 0L)));
-        return new(parameters, Columns(budget), IsExplain, IsReadOnly);
+        return new(parameters, Columns(budget), IsExplain, IsReadOnly && !Writes, IsTransient);
     }
 
     public SqlColumn[] Columns(ResultBudget? budget)

@@ -74,7 +74,7 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
     [InlineData("transient", "CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN DELETE FROM t; END|CREATE VIRTUAL TABLE temp.f USING fts5(a)")]
     [InlineData("transient", "/* main */ create trigger temp.g AFTER INSERT ON t BEGIN DELETE FROM t; END")]
     [InlineData("reads", "PRAGMA foreign_keys|PRAGMA table_info = t|PRAGMA integrity_check = 10|PRAGMA wal_checkpoint(TRUNCATE)")]
-    [InlineData("reads", "SELECT * FROM temp.sqlite_schema|DROP TRIGGER IF EXISTS absent")]
+    [InlineData("reads", "SELECT * FROM temp.sqlite_schema|DROP TRIGGER IF EXISTS absent|PRAGMA table_info(t) -- a = b")]
     [InlineData("writes", "PRAGMA optimize = 0x10002|PRAGMA optimize|PRAGMA user_version = 3|VACUUM|ANALYZE|INSERT INTO t VALUES(1)")]
     [InlineData("writes", "DROP TABLE t|ALTER TABLE t RENAME TO u|ALTER TABLE t RENAME v TO w|ALTER TABLE t ADD w|CREATE INDEX i ON t(v)")]
     [InlineData("writes", "CREATE TABLE u AS SELECT * FROM temp.sqlite_schema|CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END")]

@@ -1,7 +1,11 @@
+using System.Net.Sockets;
+using Amazon.Runtime;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
+using RetryPolicy = Cluster.Storage.Archive.Stores.RetryPolicy;
 
 namespace Cluster.Storage.Tests.Archive.Stores;
 
@@ -94,6 +98,15 @@ public sealed class StoreAddressTests
             var failure = await Assert.ThrowsAsync<ObjectStoreException>(() => store.FindAsync("a"));
             Assert.Equal(ObjectStoreProblem.Unavailable, failure.Problem);
         }
+    }
+
+    /// <summary>The SDK asks for credentials through an HTTP client of its own, and wraps the errors of some sources.</summary>
+    [Fact]
+    public void A_socket_error_from_the_credentials_of_S3_counts_as_unavailable()
+    {
+        var broken = new SocketException((int)SocketError.NotConnected);
+        Assert.All((Exception[])[broken, new AmazonClientException("no credentials", broken)], error =>
+            Assert.Equal(ObjectStoreProblem.Unavailable, S3Errors.Translate("open", "a", error).Problem));
     }
 
     [Fact]

@@ -9,7 +9,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Actors;

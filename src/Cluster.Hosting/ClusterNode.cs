@@ -5,7 +5,7 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
 using Cluster.Server.Settings;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

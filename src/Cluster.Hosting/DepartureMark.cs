@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.Membership;
-using Cluster.Server.Hosting;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log.Sharing;

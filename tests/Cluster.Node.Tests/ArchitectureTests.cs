@@ -81,7 +81,8 @@ public class ArchitectureTests
     {
         string[] shared = ["DurationHistogram", "Lsn", "ReplicationSlot", "ReplicationSlotKind", "SlotInvalidation", "SlotProgress"];
         var uses = typeof(Release).Assembly.GetTypes()
-            .Where(type => type.Namespace?.Split('.') is ["Cluster", "Server", "Redis", ..] or ["Cluster", "Node", "Resp"])
+            .Where(type => type.Namespace?.Split('.') is ["Cluster", "Server", "Redis" or "Users" or "Backend", ..]
+                or ["Cluster", "Node", "Resp"])
             .SelectMany(CompiledCode.TypesUsedBy, (user, used) => (User: user, Used: used)).ToList();
         Assert.Contains(uses, use => use.Used == typeof(Storage.DurationHistogram));
         Assert.All(uses, use => Assert.False(

@@ -4,9 +4,9 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Replica;
 using Cluster.Shards.Threads;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers;

@@ -3,8 +3,8 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Host.Parking;
 using Cluster.Shards.PubSub;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Peers;

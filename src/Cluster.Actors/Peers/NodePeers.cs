@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 
 namespace Cluster.Actors.Peers;
 

@@ -2,9 +2,9 @@ using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Followers.Repair;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Replica;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Peers;

@@ -8,7 +8,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 
 namespace Cluster.Actors.Peers;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Wire;
-using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Replica;
 using Cluster.Storage;
 using Cluster.Storage.Integrity.Mending;
 

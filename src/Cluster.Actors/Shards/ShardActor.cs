@@ -3,6 +3,7 @@ using Akka.Event;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Host;
 
 namespace Cluster.Actors.Shards;

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Cluster.Shards.Host;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Actors.Shards;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Retention;
 using Cluster.Shards.Slots;
 using Cluster.Storage.Slots;
 

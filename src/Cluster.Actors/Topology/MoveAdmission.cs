@@ -1,5 +1,5 @@
-using Cluster.Shards.Resharding.Planning;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;

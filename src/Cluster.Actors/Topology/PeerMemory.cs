@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Shards.Execution.Admission;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;

@@ -9,7 +9,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Resharding;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Placement;
 using Cluster.Shards.Topology.Reports;
 using Cluster.Storage;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Local;
-using Cluster.Server.Hosting.Logging;
+using Cluster.Server.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Verbs;

@@ -6,7 +6,10 @@ using Cluster.Buckets.Bson;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
-using Cluster.Node.Http;
+using Cluster.Server.Backend;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Users;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -16,7 +19,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Buckets;
 
 /// <summary>Serves one request below /api/buckets (docs/buckets/cluster.md).</summary>
-internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<ClusterBuckets> buckets, HttpContext context)
+internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Lazy<ClusterBuckets> buckets, HttpContext context)
 {
     public const string Path = "/api/buckets";
 
@@ -25,9 +28,9 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
     private static readonly TimeSpan ChangePoll = TimeSpan.FromMilliseconds(20);
 
     private ClusterBuckets Buckets =>
-        resp.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
+        self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
 
-    private bool KeepsState => resp.Topology.Level >= FeatureLevels.ClusterState;
+    private bool KeepsState => self.Topology.Level >= FeatureLevels.ClusterState;
 
     private CancellationToken Aborted => context.RequestAborted;
 
@@ -99,13 +102,13 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
 
     private void Count(BucketRequest? request, int status)
     {
-        if (resp.Backend is not null && !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader))
+        if (self.Backend is not null && !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader))
             Buckets.Metrics.Count(request?.Command ?? "unknown", status);
     }
 
     private async Task RunAsync(BucketRequest request)
     {
-        if (context.Request.Headers[BucketPeers.TargetHeader] is [var target] && target != resp.NodeId.ToString())
+        if (context.Request.Headers[BucketPeers.TargetHeader] is [var target] && target != self.NodeId.ToString())
             throw new BadHttpRequestException($"this is not node {target}", Status421MisdirectedRequest);
         var body = await Buckets.Bodies.ReadAsync(context).ConfigureAwait(false);
         if (request.Command == BucketRequest.List)
@@ -189,7 +192,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
 
     private void Require(int level, string what)
     {
-        if (resp.Topology.Level >= level) return;
+        if (self.Topology.Level >= level) return;
         throw new BucketException(
             BucketError.Unavailable, $"{what} needs feature level {level}; upgrade all nodes and run `cluster level raise`");
     }
@@ -219,7 +222,7 @@ internal sealed class BucketEndpoint(RespServices resp, NodeHealth health, Lazy<
         }
         while (MayWait());
 
-        bool MayWait() => Stopwatch.GetElapsedTime(start) < request.Wait && health.NotReadyBecause != "stopping";
+        bool MayWait() => Stopwatch.GetElapsedTime(start) < request.Wait && !isStopping();
     }
 
     /// <summary>Returns whether there was any result.</summary>

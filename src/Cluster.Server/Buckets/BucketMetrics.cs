@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cluster.Server.Http.Metrics;
+using Cluster.Server.Http;
 
 namespace Cluster.Server.Buckets;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Cluster.Buckets.Client;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -19,14 +20,14 @@ internal sealed class BucketPeers : IDisposable
     /// <summary>Normalizing a path would turn the deletion of the document ".." into the deletion of its bucket.</summary>
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    private readonly RespServices _resp;
+    private readonly NodeHandle _self;
     private readonly PeerClient _peers;
     private readonly HttpClient _client;
     private readonly ILogger _log;
 
-    public BucketPeers(RespServices resp, PeerClient peers, ILogger log)
+    public BucketPeers(NodeHandle self, PeerClient peers, ILogger log)
     {
-        (_resp, _peers, _client, _log) = (resp, peers, peers.CreateClient(resp.WriteTimeout), log);
+        (_self, _peers, _client, _log) = (self, peers, peers.CreateClient(self.WriteTimeout), log);
         _client.Timeout = Timeout.InfiniteTimeSpan; // Building an index may take long.
     }
 
@@ -47,7 +48,7 @@ internal sealed class BucketPeers : IDisposable
             var sending = _client.SendAsync(request, deposed.Token);
             while (!sending.IsCompleted)
             {
-                await ((Task)sending).WaitAsync(_resp.WriteTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)sending).WaitAsync(_self.WriteTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!sending.IsCompleted && shard.Leadership.Leader != leader) await deposed.CancelAsync().ConfigureAwait(false);
             }
 
@@ -59,7 +60,7 @@ internal sealed class BucketPeers : IDisposable
             await reply.Content.CopyToAsync(context.Response.Body).ConfigureAwait(false);
             return true;
         }
-        catch (Exception e) when (WasNotSent(e))
+        catch (Exception e) when (PeerClient.WasNotSent(e))
         {
             return false;
         }
@@ -83,17 +84,12 @@ internal sealed class BucketPeers : IDisposable
             ? user
             : Uri.EscapeDataString(Caller.Of(context) is { IsAnonymous: false, User: { } own } ? $"user {own.Rules.Name}" : "anonymous");
 
-    /// <summary>The client's only timeout is that of connecting.</summary>
-    public static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
-        || (e as HttpRequestException)?.HttpRequestError
-            is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
-
     public void Dispose() => _client.Dispose();
 
     private async Task WakeAsync(string name, Guid node)
     {
         using var request = RequestTo(node, HttpMethods.Get, $"{BucketEndpoint.Path}/{name}");
-        using var timeout = new CancellationTokenSource(_resp.WriteTimeout);
+        using var timeout = new CancellationTokenSource(_self.WriteTimeout);
         try
         {
             if (request is not null) (await _client.SendAsync(request, timeout.Token).ConfigureAwait(false)).Dispose();
@@ -105,7 +101,7 @@ internal sealed class BucketPeers : IDisposable
     }
 
     private HttpRequestMessage? RequestTo(Guid node, string method, string target) =>
-        node != _resp.NodeId && _resp.Topology.Current.Find(node) is { } other
+        node != _self.NodeId && _self.Topology.Current.Find(node) is { } other
         && Uri.TryCreate(_peers.UrlOf(other, target), Verbatim, out var uri)
             ? new HttpRequestMessage(new HttpMethod(method), uri) { Headers = { { TargetHeader, node.ToString() } } }
             : null;

@@ -5,6 +5,7 @@ using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;
 using Cluster.Buckets.Writes;
+using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

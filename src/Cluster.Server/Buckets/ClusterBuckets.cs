@@ -5,10 +5,10 @@ using Cluster.Buckets.Bson;
 using Cluster.Buckets.Documents;
 using Cluster.Buckets.Writes;
 using Cluster.Node.Configuration;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
-using Cluster.Server.Http.Metrics;
-using Cluster.Server.Http.Status;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Settings;
 using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 using MongoDB.Bson;
@@ -45,20 +45,20 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly BucketSettings _settings;
     private readonly TimeProvider _time;
     private readonly ExpiryClock _expiryClock;
-    private readonly RespServices _resp;
+    private readonly NodeHandle _self;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
     private readonly Task _following;
 
-    public ClusterBuckets(ClusterSettings settings, RespServices resp, PeerClient peers, TimeProvider time, ILoggerFactory logs)
+    public ClusterBuckets(ClusterSettings settings, NodeHandle self, PeerClient peers, TimeProvider time, ILoggerFactory logs)
     {
-        (_resp, _logs, _folder, _settings, _time) = (resp, logs, FolderOf(settings), settings.Buckets, time);
+        (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
         _open = new OpenBuckets(
-            (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, resp.WriteTimeout);
-        Peers = new BucketPeers(resp, peers, logs.CreateLogger("buckets"));
+            (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, self.WriteTimeout);
+        Peers = new BucketPeers(self, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
-        Expiry = new BucketExpiry(this, resp.NodeId, _stop.Token);
+        Expiry = new BucketExpiry(this, self.NodeId, _stop.Token);
         _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
     }
 
@@ -75,7 +75,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public IEnumerable<string> Alarms => Expiry.Alarms.Concat(_lostHeads.Values).Concat(
         from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}");
 
-    private ShardRouter Router => _resp.Backend!.Router;
+    private ShardRouter Router => _self.Backend!.Router;
 
     public void WriteMetrics(MetricWriter to) => Metrics.Write(to);
 
@@ -94,7 +94,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null) =>
         UseAsync(name, bucket => bucket.ReadAsync(head, local, read, mayRepeat));
 
-    public ShardCell ShardOf(string name) => _resp.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
+    public ShardCell ShardOf(string name) => _self.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
 
     public async Task<PageLogHead> ReadHeadAsync(string name, bool local = false)
     {
@@ -137,7 +137,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
     public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
     {
-        if (_resp.Topology.Level < FeatureLevels.SystemKeys)
+        if (_self.Topology.Level < FeatureLevels.SystemKeys)
             throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
         long start = Environment.TickCount64;
         for (int attempt = 1; ; attempt++)
@@ -152,7 +152,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             }
             catch (Exception e) when (e is UnknownOutcomeException or PageLogException { Problem: PageLogProblem.LeaseLost })
             {
-                if (Environment.TickCount64 - start > _resp.WriteTimeout.TotalMilliseconds)
+                if (Environment.TickCount64 - start > _self.WriteTimeout.TotalMilliseconds)
                     throw Unavailable($"the bucket was not registered: {e.GetBaseException().Message}");
                 await Task.Delay(Random.Shared.Next(50 * attempt), _stop.Token).ConfigureAwait(false);
             }
@@ -174,9 +174,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private string CopyFolder(string name) => Path.Combine(_folder, FileNames.Encode(name));
 
     private ClusterBucket Create(string name) => new(new BucketContext(
-        LogOf(name), _resp.NodeId, CopyFolder(name), _resp.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+        LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
-        AllowsNewFormats = () => _resp.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
+        AllowsNewFormats = () => _self.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
         ExpiryClock = _expiryClock,
         ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
             Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
@@ -230,7 +230,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             catch (Exception e) when (e is PageLogException or OperationCanceledException)
             {
                 log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
-                pause = _resp.WriteTimeout;
+                pause = _self.WriteTimeout;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

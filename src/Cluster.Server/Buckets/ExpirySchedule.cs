@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Server.Backend;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;
@@ -9,8 +10,8 @@ internal sealed class ExpirySchedule : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
-    public ExpirySchedule(RespServices resp, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log) =>
-        _running = RunAsync(resp, buckets, interval, log);
+    public ExpirySchedule(NodeHandle self, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log) =>
+        _running = RunAsync(self, buckets, interval, log);
 
     /// <summary>A round that is under way ends with the buckets.</summary>
     public async ValueTask DisposeAsync()
@@ -19,13 +20,13 @@ internal sealed class ExpirySchedule : IAsyncDisposable
         await _running.ConfigureAwait(false);
     }
 
-    private async Task RunAsync(RespServices resp, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log)
+    private async Task RunAsync(NodeHandle self, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log)
     {
         using var timer = new PeriodicTimer(interval);
         using var stopping = _stop.Token.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            if (resp.Backend is not { } backend || resp.Topology.Level < FeatureLevels.PeerRequests) continue;
+            if (self.Backend is not { } backend || self.Topology.Level < FeatureLevels.PeerRequests) continue;
             try
             {
                 var head = await BucketLog.Of(backend.Router, BucketExpiry.Names).Local.ReadHeadAsync(_stop.Token).ConfigureAwait(false);

@@ -1,4 +1,7 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Commands;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 

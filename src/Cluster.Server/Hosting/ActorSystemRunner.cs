@@ -10,6 +10,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Server.Hosting.Network;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;

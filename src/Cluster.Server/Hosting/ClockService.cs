@@ -1,5 +1,6 @@
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Time;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Platform;
 using Cluster.Storage.Threading;

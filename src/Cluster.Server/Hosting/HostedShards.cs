@@ -8,6 +8,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Threading;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Remoting;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Hosting;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Cluster.Actors;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Server.Api.Health;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Hosting;
 

@@ -9,16 +9,21 @@ using Cluster.Actors.Time;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Http;
+using Cluster.Server.Api;
+using Cluster.Server.Api.Access;
+using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Metrics;
+using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
-using Cluster.Server.Http.Archive;
-using Cluster.Server.Http.ConsoleRoutes;
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Metrics;
-using Cluster.Server.Http.Overview;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Http.Documents;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.Topology;
@@ -169,9 +174,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
         var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
-        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
-        _bucketExpiry = new ExpirySchedule(_resp, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
+        _bucketExpiry = new ExpirySchedule(_resp.Node, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
@@ -446,7 +451,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
-        _sqlite?.Start(_node!, _resp!, _peers, _logs);
+        _sqlite?.Start(_node!, _resp!.Node, _peers, _logs);
         _sharedConfig!.Refresh();
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {

@@ -1,7 +1,7 @@
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
-using Cluster.Server.Http.Metrics;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Http;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;

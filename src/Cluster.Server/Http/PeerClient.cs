@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -6,6 +7,8 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.ObjectStores;
+using Cluster.Server.Backend;
+using Cluster.Server.Http.Serving;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http;
@@ -52,13 +55,13 @@ internal sealed class PeerClient(SharedSecrets secrets)
     }
 
     /// <summary>Asks the other nodes for their local view of a GET request, unless it is for a local view itself.</summary>
-    public Task<(NodeView Node, T? Answer)[]> AskOthersAsync<T>(RespServices resp, HttpContext context, Func<NodeView, T>? ifNoRoute = null)
+    public Task<(NodeView Node, T? Answer)[]> AskOthersAsync<T>(NodeHandle self, HttpContext context, Func<NodeView, T>? ifNoRoute = null)
         where T : class
     {
         // With a second view parameter, the others would pass the request on for ever.
         var query = context.Request.Query.Where(pair => !pair.Key.Equals("view", StringComparison.OrdinalIgnoreCase));
         string target = context.Request.Path + QueryString.Create(query).Add("view", "local");
-        var others = resp.Topology.Current.Nodes.Where(node => !context.IsLocalView() && node.Id != resp.NodeId);
+        var others = self.Topology.Current.Nodes.Where(node => !context.IsLocalView() && node.Id != self.NodeId);
         return Task.WhenAll(others.Select(async node =>
             (node, await AskAsync(node, HttpMethod.Get, target, BusyPatience, ifNoRoute?.Invoke(node)).ConfigureAwait(false))));
     }
@@ -67,6 +70,18 @@ internal sealed class PeerClient(SharedSecrets secrets)
         Links.RequestsTo(node.Id) is { IsOlder: true } ? $"http://{node.Http}{target}" : $"http://{node.Id}{LinkDomain}{target}";
 
     public HttpClient CreateClient(TimeSpan timeout) => new(new HeaderHandler(secrets, CreateHandler(timeout))) { Timeout = timeout };
+
+    /// <summary>The client's only timeout is that of connecting.</summary>
+    public static bool WasNotSent(Exception e) => e is OperationCanceledException { InnerException: TimeoutException }
+        || (e as HttpRequestException)?.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
+
+    /// <summary>
+    /// The token for older nodes, derived from the secret so that the secret is never sent. An eavesdropper could use it for HTTP, but
+    /// not to act as a node.
+    /// </summary>
+    public static AuthenticationHeaderValue? TokenOf(SharedSecrets secrets) =>
+        secrets.AreNeeded ? new AuthenticationHeaderValue("Bearer", Convert.ToHexString(secrets.Prove("http"u8))) : null;
 
     private static Guid? LinkedNode(string host) =>
         host.EndsWith(LinkDomain, StringComparison.Ordinal) ? Guid.Parse(host[..^LinkDomain.Length]) : null;
@@ -106,7 +121,7 @@ internal sealed class PeerClient(SharedSecrets secrets)
         /// <summary>A request gets a new stream, so that one to a silent node fails before it is sent, with a known outcome.</summary>
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (LinkedNode(request.RequestUri!.Host) is null) request.Headers.Authorization = HttpGuard.TokenOf(secrets);
+            if (LinkedNode(request.RequestUri!.Host) is null) request.Headers.Authorization = TokenOf(secrets);
             else request.Headers.ConnectionClose = true;
             return base.SendAsync(request, cancellationToken);
         }

@@ -1,4 +1,5 @@
 using Cluster.Commands.Scripting;
+using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis;
 

@@ -1,8 +1,10 @@
 using System.Net;
 using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Users;
 using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis;
@@ -21,7 +23,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>The client has authenticated, or no password is required.</summary>
     public bool IsKnown { get; set; }
 
-    /// <summary>What it has signed in with, for <see cref="AccessControl.Review"/>.</summary>
+    /// <summary>What it has signed in with, for <see cref="Redis.Access.AccessControl.Review"/>.</summary>
     public string PasswordHash { get; set; } = "";
 
     public int AccessGeneration { get; set; }

@@ -5,7 +5,7 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.PubSub;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
-using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Batches.Sessions;
 
 namespace Cluster.Server.Redis;
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.PubSub;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.PubSub;

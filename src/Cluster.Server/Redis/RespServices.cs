@@ -1,48 +1,21 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Cluster.Actors.Archive;
-using Cluster.Actors.Peers;
 using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Scripting;
-using Cluster.Server.Http;
+using Cluster.Server.Backend;
+using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis;
-using Cluster.Server.Redis.Config;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Redis.Shared;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Cluster.Node.Resp;
-
-/// <summary>How a node serves a key whose shard it does not lead.</summary>
-public enum Routing
-{
-    Forward,
-    Redirect,
-}
-
-/// <summary>The shards of the node, once they are known. Replaced as a whole.</summary>
-/// <param name="Router">Where commands go.</param>
-/// <param name="Directory">What this node knows of each shard's leader.</param>
-public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
-{
-    /// <summary>The links to other nodes, for operators.</summary>
-    public LinkDirectory Links { get; init; } = new();
-
-    /// <summary>For readers of changes; null without actors.</summary>
-    public ChangeFeed? Changes { get; init; }
-
-    /// <summary>Limits and history of replication slots; null without actors.</summary>
-    public SlotManagerClient? Slots { get; init; }
-
-    /// <summary>Null: this node archives nothing.</summary>
-    public ArchiveContext? Archive { get; init; }
-}
 
 /// <summary>Everything that the connections of a node share.</summary>
 public sealed class RespServices(Guid nodeId, string nodeName, string version, Routing routing, ITopologyView topology, RespMetrics metrics)
@@ -125,7 +98,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     internal ClientPause Pause => field ?? Interlocked.CompareExchange(ref field, new ClientPause(this), null) ?? field;
 
-    /// <summary>The shards get it through <see cref="EvictionSettings.Publish"/>.</summary>
+    /// <summary>The shards get it through <see cref="Cluster.Server.Redis.Config.EvictionSettings.Publish"/>.</summary>
     internal DataLimit DataLimit { get; set; } = DataLimit.None;
 
     /// <summary>INFO shows the managed heap as used_memory, in place of the live data.</summary>
@@ -169,6 +142,9 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
             _backend = value;
         }
     }
+
+    /// <summary>The part that SQL and buckets share with the Redis port.</summary>
+    internal NodeHandle Node => field ??= new NodeHandle(NodeId, Topology, WriteTimeout, () => _backend);
 
     /// <summary>New connections are not read until this completes, so a quick start rejects no client.</summary>
     public Task Admission { get; set; } = Task.CompletedTask;

@@ -1,5 +1,4 @@
 using Cluster.Actors.Archive;
-using Cluster.Server.Hosting.Network;
 using Cluster.Server.Settings;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Retention;

@@ -1,6 +1,6 @@
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.PubSub;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Settings;
 

@@ -4,7 +4,6 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.SqliteCluster;
-using Cluster.Server.Buckets;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Hocon;
 using Cluster.Shards.Topology;

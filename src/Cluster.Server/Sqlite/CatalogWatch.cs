@@ -1,5 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Commands.Placement;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Microsoft.Extensions.Logging;
 
@@ -9,13 +10,13 @@ namespace Cluster.Server.Sqlite;
 /// Catches up with what a node has missed of creations and deletions. It runs only on a node that has had a database.
 /// No invariant depends on it.
 /// </summary>
-internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp, PeerClient peers, ILogger log)
+internal sealed class CatalogWatch(ClusterDatabases databases, NodeHandle self, PeerClient peers, ILogger log)
 {
     /// <summary>For so many rounds a deletion is left to the request that began it.</summary>
     private const int DeletionRounds = 10;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly HashSet<Guid> _told = [resp.NodeId];
+    private readonly HashSet<Guid> _told = [self.NodeId];
 
     /// <summary>Makes a node read the catalog. False if it has not confirmed the database.</summary>
     public static async Task<bool> TellAsync(PeerClient peers, NodeView node, string name) =>
@@ -53,7 +54,7 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
             foreach (string name in rounds > DeletionRounds ? deleting : [])
             {
                 var pages = DatabaseContext.LogOf(router, name);
-                await new DatabaseCatalog(pages.Keys).FinishDeletionAsync(name, pages, resp.NodeId, stop).ConfigureAwait(false);
+                await new DatabaseCatalog(pages.Keys).FinishDeletionAsync(name, pages, self.NodeId, stop).ConfigureAwait(false);
             }
         }, stop, goesOn: () => router.Map.Is(shard.Shard, ShardLife.Serving));
     }
@@ -62,7 +63,7 @@ internal sealed class CatalogWatch(ClusterDatabases databases, RespServices resp
     private async Task TellNewNodesAsync()
     {
         if (databases.All.FirstOrDefault(database => database.Id.Length > 0) is not { } created) return;
-        foreach (var node in resp.Topology.Current.Nodes.Where(node => !_told.Contains(node.Id)))
+        foreach (var node in self.Topology.Current.Nodes.Where(node => !_told.Contains(node.Id)))
             if (await TellAsync(peers, node, created.Name).ConfigureAwait(false)) _told.Add(node.Id);
     }
 

@@ -3,11 +3,10 @@ using Cluster.Actors.PageLogs;
 using Cluster.Commands.Placement;
 using Cluster.Node.Configuration;
 using Cluster.Node.SqliteCluster;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
-using Cluster.Server.Http.Metrics;
-using Cluster.Server.Http.Status;
 using Cluster.Server.PageLogs;
-using Cluster.Server.Sqlite.Sql;
+using Cluster.Server.Settings;
 using Cluster.Shards.PageLogs;
 using Microsoft.Extensions.Logging;
 
@@ -71,7 +70,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     public static string Missing(string name) =>
         $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
 
-    public void Start(NodeContext context, RespServices resp, PeerClient peers, ILoggerFactory logs)
+    public void Start(NodeContext context, NodeHandle self, PeerClient peers, ILoggerFactory logs)
     {
         var (router, directory) = (context.Shards!.Router, context.Shards.Directory);
         var clock = new MonotonicClock(context.Time);
@@ -85,7 +84,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         lock (_gate)
         {
             if (_stop.IsCancellationRequested) return;
-            _node = new(node, router, directory, logs, new CatalogWatch(this, resp, peers, logs.CreateLogger("sqlite")));
+            _node = new(node, router, directory, logs, new CatalogWatch(this, self, peers, logs.CreateLogger("sqlite")));
             foreach (var (name, folder) in _configured) Open(name, id: "", folder);
             if (_root.WasUsed) Watch();
         }

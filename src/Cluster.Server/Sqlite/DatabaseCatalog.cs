@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Cluster.Actors.PageLogs;
+using Cluster.Server.Http.Serving;
 using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite;

@@ -1,7 +1,10 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Server.Users;
 using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -9,7 +12,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Sqlite;
 
 /// <summary>The routes below /api/sqlite (docs/sqlite/cluster.md). A node also serves the logs of unlisted databases.</summary>
-internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context)
+internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterDatabases databases, HttpContext context)
 {
     public const string Path = "/api/sqlite";
 
@@ -22,11 +25,11 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
     public async Task HandleAsync(Func<SqliteEndpoint, Task> handle)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        timeout.CancelAfter(resp.WriteTimeout);
+        timeout.CancelAfter(self.WriteTimeout);
         _timeout = timeout.Token;
         try
         {
-            if (resp.Backend is null) throw new PageLogException(PageLogProblem.Unavailable, "the node is starting");
+            if (self.Backend is null) throw new PageLogException(PageLogProblem.Unavailable, "the node is starting");
             await handle(this).ConfigureAwait(false);
         }
         catch (BadHttpRequestException e)
@@ -54,7 +57,7 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
     public async Task ListAsync()
     {
         // The list is this node's view, so it does not fail for a shard without a quorum.
-        var unread = databases.IsWatching ? [] : ClusterDatabases.ShardsIn(resp.Backend!.Router.Map);
+        var unread = databases.IsWatching ? [] : ClusterDatabases.ShardsIn(self.Backend!.Router.Map);
         var reads = unread.Select(Task (shard) => databases.FollowAsync(shard, _timeout));
         await Task.WhenAll(reads).WaitAsync(ListPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ReplyAsync(new DatabaseList([.. databases.All.Where(IsShown).Select(StatusOf)])).ConfigureAwait(false);
@@ -109,7 +112,7 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
             {
                 if (databases.All.Count(other => other.Name != _name) >= databases.Limits.Databases)
                     throw new BadHttpRequestException("the cluster has reached cluster.sqlite.limits.databases", Status409Conflict);
-                created = await new DatabaseCatalog(log.Keys).CreateAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
+                created = await new DatabaseCatalog(log.Keys).CreateAsync(_name, log, self.NodeId, _timeout).ConfigureAwait(false);
                 await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false);
             }
             finally
@@ -134,18 +137,18 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
         // Release 0.2.0 let such a caller delete only the remains of a database that is no longer configured.
         if (entry is not null && Caller.Of(context).LacksPassword)
             throw new BadHttpRequestException(AnonymousRoutes.Advice, Status403Forbidden);
-        bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != resp.NodeId && context.Query("force") != "true";
+        bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != self.NodeId && context.Query("force") != "true";
         if (isHeld || databases.IsConfigured(_name)) throw InUse();
-        if (entry is null && resp.Topology.Level < FeatureLevels.PeerRequests)
+        if (entry is null && self.Topology.Level < FeatureLevels.PeerRequests)
         {
             // Older nodes would not heed the mark.
-            if (!await DatabaseCatalog.TryClearAsync(log, head, resp.NodeId, _timeout).ConfigureAwait(false)) throw InUse();
+            if (!await DatabaseCatalog.TryClearAsync(log, head, self.NodeId, _timeout).ConfigureAwait(false)) throw InUse();
         }
         else
         {
             await catalog.MarkDeletedAsync(_name, entry, _timeout).ConfigureAwait(false);
             await Task.WhenAll(databases.FindAsync(_name, confirm: true, _timeout).AsTask(), TellOthersAsync()).ConfigureAwait(false);
-            await catalog.FinishDeletionAsync(_name, log, resp.NodeId, _timeout).ConfigureAwait(false);
+            await catalog.FinishDeletionAsync(_name, log, self.NodeId, _timeout).ConfigureAwait(false);
         }
 
         await ReplyAsync(new { deletedBytes = head.Bytes }).ConfigureAwait(false);
@@ -172,7 +175,7 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
     {
         var writer = database.Writer is { IsEnding: false } open ? open : null;
         var head = database.Head;
-        var holder = resp.Topology.Current.Find(head.Holder);
+        var holder = self.Topology.Current.Find(head.Holder);
         return new(
             database.Name, database.Shard, writer is null ? "replica" : "writer", writer?.Path, writer?.Lease, holder?.Name, holder?.Http,
             head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
@@ -186,10 +189,10 @@ internal sealed class SqliteEndpoint(RespServices resp, PeerClient peers, Cluste
         ?? throw new BadHttpRequestException(ClusterDatabases.Missing(_name), Status404NotFound);
 
     private Task<bool[]> TellOthersAsync() => Task.WhenAll(
-        resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).Select(node => CatalogWatch.TellAsync(peers, node, _name)));
+        self.Topology.Current.Nodes.Where(node => node.Id != self.NodeId).Select(node => CatalogWatch.TellAsync(peers, node, _name)));
 
     private PageLog Log() => PageLogName.IsValid(_name)
-        ? DatabaseContext.LogOf(resp.Backend!.Router, _name)
+        ? DatabaseContext.LogOf(self.Backend!.Router, _name)
         : throw new BadHttpRequestException($"expected a database name of {PageLogName.Rule}");
 
     private int Level() => Number("level") is < PageLogHead.LevelCount and var level

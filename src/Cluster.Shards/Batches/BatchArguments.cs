@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Commands.Requests;
-using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Shards.Batches;
 
@@ -75,8 +75,8 @@ internal sealed class BatchArguments
     public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern, KeyType? type = null)
     {
         ref var command = ref NewCommand(CommandKind.Scan, (CommandFlags)(1 + (int?)type ?? 0));
-        command.ValueLength = ScanReader.ArgumentBytes + pattern.Length;
-        var arguments = Bytes.Reserve(ScanReader.ArgumentBytes);
+        command.ValueLength = ScanCursor.ArgumentBytes + pattern.Length;
+        var arguments = Bytes.Reserve(ScanCursor.ArgumentBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(arguments, from.Position);
         BinaryPrimitives.WriteInt32LittleEndian(arguments[4..], from.Epoch);
         BinaryPrimitives.WriteInt32LittleEndian(arguments[8..], count);

@@ -1,4 +1,3 @@
-using Cluster.Shards.Execution.Sessions;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches;
@@ -12,7 +11,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
     /// <summary>For an unstamped batch: the sequence of its connection's preceding write.</summary>
     private long _behind;
 
-    /// <summary>Its newest number from <see cref="DispatchOrder"/>, or 0.</summary>
+    /// <summary>Its newest number from <see cref="Batches.Sessions.DispatchOrder"/>, or 0.</summary>
     private long _dispatch;
 
     private bool _isRetry;

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Commands.Keys;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Shards.Batches;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Routing;
+
 namespace Cluster.Shards.Batches;
 
 /// <summary>What a shard remembers about a batch that it holds.</summary>

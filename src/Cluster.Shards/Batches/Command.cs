@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>

@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Text;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Actors.Shards;
 
@@ -256,7 +258,7 @@ public sealed class CommandBatch
 
     public void DeferFrom(int index)
     {
-        for (int i = index; i < Count; i++) Replies[i] = new Reply { Kind = ReplyKind.Deferred, Integer = ResumedReads.MarkIn(this, i) };
+        for (int i = index; i < Count; i++) Replies[i] = new Reply { Kind = ReplyKind.Deferred, Integer = ResumeMark.In(this, i) };
     }
 
     public void RefuseDeferred(ReadOnlySpan<byte> error)

@@ -1,13 +1,11 @@
 using Cluster.Commands.Requests;
-using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Resharding;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>What a command asks of one shard. Values travel between nodes: append only.</summary>
 public enum CommandKind : byte
 {
-    /// <summary>Key, and the i64 mark of <see cref="ResumedReads"/> if it continues an MGET → bulk or nil.</summary>
+    /// <summary>Key, and the i64 <see cref="Cluster.Shards.Batches.ResumeMark"/> if it continues an MGET → bulk or nil.</summary>
     Get = KeyAction.Get,
 
     /// <summary>
@@ -107,7 +105,7 @@ public enum CommandKind : byte
     Staleness = 205,
 
     /// <summary>
-    /// Name of a replication slot and a <see cref="Slots.SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped;
+    /// Name of a replication slot and a <see cref="SlotCommand"/> → bulk with the first LSN that it holds, or ok if it is dropped;
     /// committed.
     /// </summary>
     ReplicationSlot = 206,
@@ -121,7 +119,7 @@ public enum CommandKind : byte
     /// </summary>
     CountReplicas = 208,
 
-    /// <summary>A <see cref="MoveRequest"/> → bulk: a <see cref="MoveReply"/>.</summary>
+    /// <summary>A <see cref="MoveRequest"/> → bulk: a <see cref="Cluster.Shards.Resharding.MoveReply"/>.</summary>
     Move = 209,
 
     /// <summary>A cluster-wide request (AdminRequest). The local topology actor handles it, and it is never forwarded as a batch.</summary>

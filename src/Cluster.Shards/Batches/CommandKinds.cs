@@ -36,7 +36,7 @@ internal static class CommandKinds
         CommandKind.GetRange or CommandKind.CountReplicas => 2 * sizeof(long),
         CommandKind.Transaction => TransactionReader.HeaderBytes,
         CommandKind.Call => sizeof(int),
-        CommandKind.Scan => ScanReader.ArgumentBytes,
+        CommandKind.Scan => ScanCursor.ArgumentBytes,
         CommandKind.ReplicationSlot => SlotCommand.Bytes,
         _ => 0,
     };

@@ -1,3 +1,5 @@
+using Cluster.Shards.Topology;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>Shape of a reply, independent of RESP's version. Values travel between nodes: append only.</summary>

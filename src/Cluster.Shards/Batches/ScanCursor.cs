@@ -18,6 +18,9 @@ public readonly record struct ScanCursor(uint Position, int Epoch, int Shard, in
 
     public const int ScopeMax = (1 << (EpochShift - ScopeShift)) - 1;
 
+    /// <summary>The position, epoch and count that precede the pattern in the value of a <see cref="CommandKind.Scan"/>.</summary>
+    internal const int ArgumentBytes = 12;
+
     private const int ScopeShift = 10;
     private const int EpochShift = 15;
     private const int PositionShift = 33;

@@ -1,13 +1,13 @@
 using Cluster.Commands.Import;
 using Cluster.Commands.Requests;
 using Cluster.Commands.Strings;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Notifications;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.PubSub;
-using Cluster.Shards.Resharding;
-using Cluster.Shards.Upkeep.Eviction;
-using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Store;
 using Cluster.Storage.Time;

@@ -1,11 +1,10 @@
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Execution.Admission;
-using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.Followers.Repair;
-using Cluster.Shards.Host.Leading;
-using Cluster.Shards.Host.Status;
-using Cluster.Shards.Resharding;
+using Cluster.Shards.Execution.Reading;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Memory;
 

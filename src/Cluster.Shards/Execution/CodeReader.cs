@@ -1,3 +1,5 @@
+using Cluster.Shards.Contracts;
+
 namespace Cluster.Shards.Execution;
 
 /// <summary>How a replica of any shard but the first gets at the <see cref="SharedCode"/>. For its actor and its worker.</summary>

@@ -1,9 +1,11 @@
 using Cluster.Commands.Requests;
 using Cluster.Commands.Table;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Execution;

@@ -1,3 +1,5 @@
+using Cluster.Shards.Execution.Reading;
+
 namespace Cluster.Shards.Execution;
 
 /// <summary>What the next command of a batch waits for.</summary>

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Execution.Reading;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.Execution;
 

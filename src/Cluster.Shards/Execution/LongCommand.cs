@@ -1,6 +1,8 @@
 using Cluster.Commands.Scripting;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.Upkeep.Eviction;
 
 namespace Cluster.Shards.Execution;
 

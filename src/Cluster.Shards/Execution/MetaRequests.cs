@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;

@@ -1,8 +1,8 @@
 using System.Text;
 using Cluster.Actors.PubSub;
 using Cluster.Commands.Table;
+using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.Resharding;
 
 namespace Cluster.Shards.Execution;
 

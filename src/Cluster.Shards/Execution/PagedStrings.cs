@@ -1,4 +1,6 @@
 using Cluster.Commands.Strings;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Sessions;

@@ -1,6 +1,9 @@
 using System.Numerics;
 using System.Text;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Execution;
 

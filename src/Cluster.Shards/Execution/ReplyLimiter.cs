@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Memory;
 

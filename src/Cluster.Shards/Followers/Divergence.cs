@@ -1,3 +1,4 @@
+using Cluster.Shards.Replica;
 using Cluster.Storage.State;
 
 namespace Cluster.Shards.Followers;

@@ -1,3 +1,4 @@
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Log;
 
 namespace Cluster.Shards.Followers;

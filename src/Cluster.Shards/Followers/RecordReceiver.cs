@@ -1,5 +1,6 @@
-using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Log;
 
 namespace Cluster.Shards.Followers;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Log;
 
 namespace Cluster.Shards.Followers;

@@ -1,4 +1,6 @@
-using Cluster.Shards.Host.Leading;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Host;
 

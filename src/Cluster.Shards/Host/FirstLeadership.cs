@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Cluster.Shards.Host;
 
 namespace Cluster.Actors.Shards;
 

@@ -1,10 +1,16 @@
 using Cluster.Actors.Peers;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Repair;
 using Cluster.Shards.Followers.Snapshots;
-using Cluster.Shards.Slots;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Retention;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 
 namespace Cluster.Shards.Host;
 

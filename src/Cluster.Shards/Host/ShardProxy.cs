@@ -1,4 +1,6 @@
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Blocking;
 
 namespace Cluster.Shards.Host;

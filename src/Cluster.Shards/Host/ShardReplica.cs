@@ -1,17 +1,22 @@
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Clocks;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
-using Cluster.Shards.Followers.Repair;
 using Cluster.Shards.Followers.Snapshots;
-using Cluster.Shards.Host.Leading;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Resharding;
 using Cluster.Shards.Slots;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Upkeep;
 using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Shards.Upkeep.Expiry;
+using Cluster.Shards.Upkeep.Time;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Host;

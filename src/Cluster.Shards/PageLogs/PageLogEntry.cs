@@ -1,3 +1,5 @@
+using Cluster.Shards.Followers;
+
 namespace Cluster.Actors.PageLogs;
 
 /// <summary>Describes immutable bytes that hold the transactions <paramref name="First"/> to <paramref name="Last"/>.</summary>

@@ -16,15 +16,6 @@ internal static class PageLogFormat
     /// <summary>Lists the created SQLite databases whose logs are in the shard.</summary>
     public static readonly byte[] CatalogKey = [.. SystemKeys.Prefix, .. "sqlite-catalog"u8];
 
-    /// <summary>The log KIND/NAME is in the shard of the key NAME in database 0. Null if the system key belongs to no log.</summary>
-    public static int? SlotOfKey(ReadOnlySpan<byte> systemKey)
-    {
-        if (!systemKey[SystemKeys.Prefix.Length..].StartsWith("pl/"u8)) return null;
-        var rest = systemKey[(SystemKeys.Prefix.Length + "pl/"u8.Length)..];
-        rest = rest[(rest.IndexOf((byte)'/') + 1)..];
-        return rest.IndexOf((byte)'/') is >= 0 and var end ? HashSlot.Of(rest[..end]) : null;
-    }
-
     public static byte[] HeadKey(string log) => Key($"{log}/head");
 
     public static byte[] RequestKey(string log) => Key($"{log}/request");

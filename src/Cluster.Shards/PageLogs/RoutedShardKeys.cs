@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.PageLogs;
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.PubSub;
 
 namespace Cluster.Actors.PubSub;

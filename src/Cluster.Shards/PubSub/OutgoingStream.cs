@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.PubSub;
 

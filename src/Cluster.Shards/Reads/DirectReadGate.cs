@@ -1,5 +1,6 @@
-using Cluster.Shards.Host.Leading;
-using Cluster.Shards.Resharding;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Reads;
 
@@ -25,7 +26,12 @@ internal sealed class DirectReadGate(ReplicaContext context, ShardServices servi
 
         var term = _leadership.CanAppend && context.Core.Term == _leadership.Term ? _leadership.Term : Term.None;
         if (_queue.Reader is not { } reader || reader.Term != term)
-            _queue.Reader = reader = new DirectReader(services, context.Store, context.Cell, term);
+        {
+            var cell = context.Cell;
+            reader = new DirectReader(services.Router, services.Hybrid, services.Time, context.Store, cell.Counters, cell.Traffic, term);
+            _queue.Reader = reader;
+        }
+
         if (!term.IsNone) reader.ConfirmedUntil = context.Core.ConfirmedUntil;
     }
 }

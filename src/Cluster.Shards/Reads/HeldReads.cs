@@ -1,4 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Execution.Reading;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Reads;
 

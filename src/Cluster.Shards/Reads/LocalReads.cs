@@ -1,10 +1,13 @@
 using System.Globalization;
 using System.Text.Unicode;
-using Cluster.Shards.Clocks;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers.Snapshots;
-using Cluster.Shards.Host.Leading;
-using Cluster.Shards.Host.Parking;
-using Cluster.Shards.Resharding;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Upkeep.Time;
 
 namespace Cluster.Shards.Reads;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.Resharding;
 

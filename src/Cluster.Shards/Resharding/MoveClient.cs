@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Shards.Resharding;
 

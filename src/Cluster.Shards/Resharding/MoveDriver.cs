@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Resharding;

@@ -2,9 +2,12 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,5 +1,6 @@
 using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Shards.Resharding;

@@ -1,7 +1,7 @@
 using System.Text;
 using Cluster.Commands.Import;
-using Cluster.Commands.Journals;
 using Cluster.Commands.Scripting;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
 
 namespace Cluster.Shards.Resharding;
@@ -22,16 +22,13 @@ internal sealed class SystemKeyMove(ShardMap map, IChildWrites to, bool copiesCo
     private readonly ScriptMove _scripts = new(map, to);
     private readonly CatalogMove _catalogs = new(map, to);
 
-    /// <summary>The hash slot in database 0 that a system key follows. Null for one of which each shard has its own.</summary>
-    public static int? SlotOf(ReadOnlySpan<byte> key) => PageLogFormat.SlotOfKey(key) ?? JournalKeys.SlotOf(key);
-
     /// <exception cref="MoveRefusedException">The key cannot move, or is of an unknown kind.</exception>
     public void Change(int parent, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isPut)
     {
         // Without a pin they are of a finished import, or of one that the missing token stops before its first key.
         if (ImportCommands.IsPage(key)) return;
         var name = key[SystemKeys.Prefix.Length..];
-        if (SlotOf(key) is { } slot)
+        if (SystemKeyHome.SlotOf(key) is { } slot)
         {
             if (!map[parent].Keys.Owns(0, slot)) throw Refused(parent, name, "belongs to another shard");
             Send(map.Finished.ShardOf(0, slot), key, value, isPut);

@@ -1,4 +1,5 @@
 using Cluster.Actors.Slots;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Shards.Slots;
 

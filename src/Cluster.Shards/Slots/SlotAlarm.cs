@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;

@@ -1,4 +1,3 @@
-using Cluster.Shards.Slots;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
@@ -7,7 +6,7 @@ namespace Cluster.Actors.Slots;
 /// The leader's slot logic: tracks the holders' progress in this term and decides which operations to log. Pure.
 /// Invariants:
 /// L1 A slot whose holder has not contacted this leader stays at its recorded position. So a new leader keeps the retention floor.
-/// L2 It measures slots and invalidates none. That takes an order, which <see cref="SlotRetention"/> decides.
+/// L2 It measures slots and invalidates none. That takes an order, which <see cref="Cluster.Shards.Retention.SlotRetention"/> decides.
 /// L3 An advance is logged only if it frees a segment or <see cref="SlotPolicy.RecordMicros"/> have passed. It is never logged for passing
 /// only advances and time records, so no record triggers the next. Passing <see cref="Awaited"/> is always logged.
 /// A crash or lost leadership forgets unlogged progress, which only retains more log.

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Shards.Resharding.Planning;
 using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Actors.Topology;
 

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Upkeep;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Cluster.Node.Configuration;
-using Cluster.Server.Hosting.Logging;
+using Cluster.Server.Logging;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Platform;
 using YamlDotNet.Core;

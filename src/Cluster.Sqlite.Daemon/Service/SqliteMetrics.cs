@@ -1,4 +1,5 @@
-using Cluster.Server.Http.Metrics;
+using Cluster.Server.Api.Metrics;
+using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Sqlite.Replication;
 

@@ -1,7 +1,7 @@
 using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage.Keys;
 using Xunit;
 using static Cluster.Storage.Keys.MovePhase;

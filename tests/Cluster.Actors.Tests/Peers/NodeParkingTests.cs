@@ -1,4 +1,4 @@
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

@@ -2,7 +2,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Replica;
 using Cluster.Storage;
 using Cluster.Storage.Integrity.Mending;
 using Xunit;

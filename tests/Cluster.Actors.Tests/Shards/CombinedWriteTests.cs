@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Host;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 
 namespace Cluster.Actors.Tests.Shards;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Replica;
 using Cluster.Storage;
 using Cluster.Storage.Integrity.Mending;
 using Xunit;

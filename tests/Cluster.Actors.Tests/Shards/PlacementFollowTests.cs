@@ -5,7 +5,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Shards.Topology.Reports;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
 using Xunit;
 

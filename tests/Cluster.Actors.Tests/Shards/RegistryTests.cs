@@ -1,5 +1,5 @@
 using Cluster.Actors.Shards;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Replica;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

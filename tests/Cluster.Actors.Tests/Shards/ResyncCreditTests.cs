@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Followers.Snapshots;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
+using Cluster.Shards.Retention;
 using Cluster.Shards.Slots;
 using Cluster.Storage;
 using Cluster.Storage.Slots;

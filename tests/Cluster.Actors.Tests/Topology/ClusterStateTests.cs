@@ -2,7 +2,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Resharding;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Reports;
 using Xunit;
 

@@ -4,7 +4,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Storage;
 using Xunit;
 

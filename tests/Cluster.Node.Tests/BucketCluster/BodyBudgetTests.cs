@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
-using Cluster.Server.Buckets;
+using Cluster.Server.Http;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 

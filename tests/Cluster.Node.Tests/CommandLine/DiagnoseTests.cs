@@ -6,10 +6,10 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Http;
 using Cluster.Node.Verbs.Administration;
-using Cluster.Server.Http.ConsoleRoutes;
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Overview;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

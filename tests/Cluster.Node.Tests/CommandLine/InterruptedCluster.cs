@@ -4,6 +4,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Offline;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

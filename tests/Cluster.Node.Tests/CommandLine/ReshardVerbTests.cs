@@ -2,7 +2,7 @@ using System.Net;
 using System.Threading.Channels;
 using Cluster.Node.Tests.Processes;
 using Cluster.Node.Verbs.Administration;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;

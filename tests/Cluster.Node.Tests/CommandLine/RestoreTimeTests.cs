@@ -1,5 +1,5 @@
 using Cluster.Node.CommandLine;
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Api.Archive;
 using Xunit;
 
 namespace Cluster.Node.Tests.CommandLine;

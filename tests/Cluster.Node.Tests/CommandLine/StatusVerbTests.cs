@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Cluster.Node.Configuration;
-using Cluster.Server.Http.Health;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Resources;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

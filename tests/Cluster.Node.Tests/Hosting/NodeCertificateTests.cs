@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Node.Configuration;
-using Cluster.Server.Hosting.Network;
+using Cluster.Server.Resources;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,6 +1,7 @@
 using Cluster.Actors;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Server.Api.Health;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,3 +1,4 @@
+using Cluster.Server.Resources;
 using Xunit;
 
 namespace Cluster.Node.Tests.Hosting;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Cluster.Server.Http.Archive;
-using Cluster.Server.Http.Slots;
+using Cluster.Server.Api.Slots;
+using Cluster.Server.Http.Documents;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

@@ -5,6 +5,7 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Api;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Server.Http.Slots;
+using Cluster.Server.Api.Slots;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

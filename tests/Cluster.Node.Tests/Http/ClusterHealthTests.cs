@@ -1,8 +1,8 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Status;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;

@@ -2,8 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using Cluster.Commands.Placement;
 using Cluster.Node.Configuration;
-using Cluster.Server.Http.ConsoleRoutes;
-using Cluster.Server.Http.Serving;
+using Cluster.Server.Api.ConsoleRoutes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

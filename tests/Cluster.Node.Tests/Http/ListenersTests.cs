@@ -14,11 +14,11 @@ using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
 using Cluster.Node.Verbs.Administration;
-using Cluster.Server.Buckets;
+using Cluster.Server.Api;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
-using Cluster.Server.Http.Access;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Resources;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -74,10 +74,10 @@ public class ListenersTests
         Assert.Equal("live\n", await client.GetStringAsync("/health/live"));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", Secret));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes("anybody:" + Secret))));
-        Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", HttpGuard.TokenOf(new SharedSecrets(Secret))!.Parameter!));
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", PeerClient.TokenOf(new SharedSecrets(Secret))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Bearer", Secret + "0"));
         Assert.Equal(
-            HttpStatusCode.Unauthorized, await StatusAsync("Bearer", HttpGuard.TokenOf(new SharedSecrets(Secret + "0"))!.Parameter!));
+            HttpStatusCode.Unauthorized, await StatusAsync("Bearer", PeerClient.TokenOf(new SharedSecrets(Secret + "0"))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", "no*base64"));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes(Secret))));
 
@@ -206,7 +206,7 @@ public class ListenersTests
         if (hasTls) Assert.Equal("live\n", await ProbeAsync(trusting));
         var failing = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [] } : trusting;
         var error = await Assert.ThrowsAsync<HttpRequestException>(() => ProbeAsync(failing));
-        Assert.True(BucketPeers.WasNotSent(error), error.ToString());
+        Assert.True(PeerClient.WasNotSent(error), error.ToString());
 
         async Task<string> ProbeAsync(RemotingTls? tls)
         {
@@ -225,7 +225,7 @@ public class ListenersTests
         using var client = peers.CreateClient(TimeSpan.FromMinutes(2));
         var near = peers.Links.Of(node.Id).Requests;
         using (new PieceWire(near, _peers.Links.Of(Guid.NewGuid()).Requests)) Assert.Equal("live\n", await AskAsync());
-        Assert.True(BucketPeers.WasNotSent(await Assert.ThrowsAsync<HttpRequestException>(AskAsync)));
+        Assert.True(PeerClient.WasNotSent(await Assert.ThrowsAsync<HttpRequestException>(AskAsync)));
         near.IsOlder = true;
         Assert.Equal("live\n", await AskAsync());
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Cluster.Node.Http;
 using Cluster.Node.Tests.Resp;
-using Cluster.Server.Http.Metrics;
+using Cluster.Server.Api.Metrics;
 using Cluster.Storage;
 using Xunit;
 

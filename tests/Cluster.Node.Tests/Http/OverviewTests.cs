@@ -1,7 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Administration;
-using Cluster.Server.Http.Overview;
+using Cluster.Server.Api.Overview;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

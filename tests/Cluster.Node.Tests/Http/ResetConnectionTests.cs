@@ -2,6 +2,7 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Documents;
 using Cluster.Sqlite;
 using Cluster.TestSupport;
 using Xunit;

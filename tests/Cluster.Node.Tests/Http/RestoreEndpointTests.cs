@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Cluster.Node.Configuration;
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Verify;
 using Microsoft.AspNetCore.Http;
 using Xunit;

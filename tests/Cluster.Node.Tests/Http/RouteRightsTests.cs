@@ -4,12 +4,13 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Api;
 using Cluster.Server.Http;
-using Cluster.Server.Http.Access;
+using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
-using static Cluster.Server.Http.Access.Right;
+using static Cluster.Server.Users.Right;
 
 namespace Cluster.Node.Tests.Http;
 

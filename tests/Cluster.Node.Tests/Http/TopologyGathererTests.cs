@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.Http;

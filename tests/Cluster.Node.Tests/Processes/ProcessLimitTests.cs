@@ -1,4 +1,4 @@
-using Cluster.Server.Hosting.Network;
+using Cluster.Server.Resources;
 using Xunit;
 
 namespace Cluster.Node.Tests.Processes;

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Users;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

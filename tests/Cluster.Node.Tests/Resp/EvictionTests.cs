@@ -2,8 +2,7 @@ using System.Globalization;
 using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Table;
-using Cluster.Shards.Host.Status;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.Shards;
-using Cluster.Shards.Execution;
+using Cluster.Shards.Batches;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

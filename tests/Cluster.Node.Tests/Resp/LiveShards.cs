@@ -2,7 +2,7 @@ using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Resp;
-using Cluster.Shards.Execution;
+using Cluster.Shards.Batches;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -2,10 +2,10 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Node.Resp;
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Redis.Commands;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

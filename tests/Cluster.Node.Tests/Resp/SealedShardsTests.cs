@@ -2,7 +2,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

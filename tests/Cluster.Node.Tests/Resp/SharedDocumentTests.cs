@@ -1,7 +1,9 @@
 using Cluster.Actors.Topology;
+using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Users;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -61,7 +63,7 @@ public sealed class SharedDocumentTests
         Assert.StartsWith("-WRONGPASS", await node.CallAsync("AUTH app own"));
         Assert.Equal("+OK", await node.CallAsync("AUTH local own"));
         Assert.Equal(["app"], access.Overridden);
-        access.Replace(new Dictionary<string, UserRules> { ["default"] = UserRules.Parse("user default on >own")! });
+        access.Replace(new Dictionary<string, UserRules> { ["default"] = UserEditor.Parse("user default on >own")! });
         Assert.NotNull(access.Authenticate("default"u8, "own"u8));
         Assert.NotNull(access.Authenticate("app"u8, "shared"u8));
     }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Cluster.Actors.Shards;
 using Cluster.Node.Resp;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 using Xunit;
 
 namespace Cluster.Node.Tests.Resp;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Actors.PageLogs;
 using Cluster.Node.Tests.PageLogs;
 using Cluster.Node.Tests.Resp;
+using Cluster.Server.Settings;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
 using Xunit;

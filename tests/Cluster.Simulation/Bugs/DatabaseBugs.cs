@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Simulation.Nodes;

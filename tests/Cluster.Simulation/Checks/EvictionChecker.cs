@@ -1,4 +1,4 @@
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Simulation.World;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Spaces;

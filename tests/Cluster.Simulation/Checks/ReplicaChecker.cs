@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Execution;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

@@ -1,4 +1,4 @@
-using Cluster.Shards.Clocks;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;

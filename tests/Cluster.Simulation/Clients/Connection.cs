@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards;
-using Cluster.Shards.Execution;
-using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 

@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Contracts;
 using Cluster.Simulation.World;
 using Cluster.Storage.Sessions;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
-using Cluster.Shards.Topology.UnsafeRecovery;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Resharding;
 using Cluster.Shards.Upkeep.Eviction;

@@ -3,7 +3,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
 

@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Resharding;
 using Cluster.Simulation.World;
 

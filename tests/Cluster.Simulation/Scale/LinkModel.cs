@@ -3,7 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

@@ -5,7 +5,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Resharding;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

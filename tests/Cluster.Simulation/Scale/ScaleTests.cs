@@ -1,6 +1,6 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Simulation.World;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Shards.Contracts;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

@@ -3,7 +3,7 @@ using System.Numerics;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Shards.Followers.Repair;
+using Cluster.Shards.Replica;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

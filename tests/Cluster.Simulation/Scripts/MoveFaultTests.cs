@@ -2,7 +2,7 @@ using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Execution;
+using Cluster.Shards.Batches;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage.State;

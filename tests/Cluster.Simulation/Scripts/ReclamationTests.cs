@@ -1,7 +1,7 @@
 using System.Text;
 using Cluster.Actors.Peers;
 using Cluster.Commands.Hashes;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;

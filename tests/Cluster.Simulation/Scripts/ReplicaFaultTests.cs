@@ -1,5 +1,6 @@
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
+using Cluster.Shards.Contracts;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

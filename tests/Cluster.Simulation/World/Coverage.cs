@@ -1,11 +1,12 @@
 using System.Reflection;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
-using Cluster.Shards.Followers.Repair;
 using Cluster.Shards.Followers.Snapshots;
-using Cluster.Shards.Reads;
+using Cluster.Shards.Replica;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Storage.Integrity.Mending;

@@ -4,7 +4,7 @@ using Cluster.Actors.Slots;
 using Cluster.Commands.Collections;
 using Cluster.Commands.Strings;
 using Cluster.Replication;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Slots;

@@ -2,7 +2,7 @@ using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;

@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Replication;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Bugs;
 
 namespace Cluster.Simulation.World;

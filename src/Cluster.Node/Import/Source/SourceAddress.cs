@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Server.Hosting.Network;
+using Cluster.Server.Resources;
 
 namespace Cluster.Node.Import.Source;
 

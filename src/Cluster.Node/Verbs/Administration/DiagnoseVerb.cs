@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text;
 using Cluster.Server;
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Overview;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Cluster.Server.Http.Health;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Server.Api.Health;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Cluster.Server.Http;
+using Cluster.Server.Http.Documents;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Node.Verbs.Administration;
 

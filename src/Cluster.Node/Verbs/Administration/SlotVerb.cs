@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Server.Http.Slots;
+using Cluster.Server.Api.Slots;
 
 namespace Cluster.Node.Verbs.Administration;
 

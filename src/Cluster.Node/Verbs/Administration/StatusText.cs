@@ -1,5 +1,5 @@
-using Cluster.Server.Http.Health;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 

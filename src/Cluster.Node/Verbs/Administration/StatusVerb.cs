@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Cluster.Server.Http.Status;
+using Cluster.Server.Api.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using Cluster.Server.Http.ConsoleRoutes;
-using Cluster.Server.Http.Overview;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Overview;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Cluster.Server.Http.Overview;
+using Cluster.Server.Api.Overview;
 
 namespace Cluster.Node.Verbs.Administration;
 

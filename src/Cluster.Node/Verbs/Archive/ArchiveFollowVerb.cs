@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;

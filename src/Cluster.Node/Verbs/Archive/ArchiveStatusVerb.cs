@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Api.Archive;
+using Cluster.Server.Http.Documents;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Layout;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Archive;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Api.Archive;
+using Cluster.Server.Resources;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 

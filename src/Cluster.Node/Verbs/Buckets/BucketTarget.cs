@@ -7,6 +7,7 @@ using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using Cluster.Node.Configuration;
 using Cluster.Server.Buckets;
+using Cluster.Server.Http;
 using MongoDB.Bson;
 
 namespace Cluster.Node.Verbs.Buckets;
@@ -38,7 +39,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
         }
         catch (Exception e) when (e is not BucketException)
         {
-            IsInDoubt = _http is null ? _bucket is not null && e is not OperationCanceledException : !BucketPeers.WasNotSent(e);
+            IsInDoubt = _http is null ? _bucket is not null && e is not OperationCanceledException : !PeerClient.WasNotSent(e);
             throw;
         }
     }

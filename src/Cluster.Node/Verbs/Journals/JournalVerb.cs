@@ -3,8 +3,8 @@ using System.Text.Json;
 using Akka.Persistence.Replicated;
 using Akka.Persistence.Replicated.Queries;
 using Cluster.Node.Configuration;
-using Cluster.Server.Http.ConsoleRoutes;
-using Cluster.Server.Http.Journals;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Journals;
 
 namespace Cluster.Node.Verbs.Journals;
 

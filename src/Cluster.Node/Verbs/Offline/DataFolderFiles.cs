@@ -1,5 +1,6 @@
 using Cluster.Actors.Membership;
-using Cluster.Server.Http.ConsoleRoutes;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Resources;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.State;
 

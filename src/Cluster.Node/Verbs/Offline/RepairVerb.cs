@@ -2,7 +2,7 @@ using System.CommandLine;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
-using AcceptedLoss = Cluster.Shards.Topology.UnsafeRecovery.AcceptedLoss;
+using AcceptedLoss = Cluster.Shards.Replica.Opening.AcceptedLoss;
 
 namespace Cluster.Node.Verbs.Offline;
 

@@ -1,3 +1,4 @@
+using Cluster.Server.Resources;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Node.Verbs.Offline;

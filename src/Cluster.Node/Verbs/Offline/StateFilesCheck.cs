@@ -1,5 +1,6 @@
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Snapshots;

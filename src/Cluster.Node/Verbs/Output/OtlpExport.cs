@@ -4,7 +4,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Cluster.Server;
 using Cluster.Server.Settings;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Server.Hosting.Logging;
+using Cluster.Server.Logging;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Daemon.Service;

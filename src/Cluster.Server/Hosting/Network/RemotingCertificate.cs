@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Hosting.Network;

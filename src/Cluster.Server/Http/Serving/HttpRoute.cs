@@ -1,3 +1,4 @@
+using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http.Serving;

@@ -1,27 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
-
-/// <summary>A user as its connections hold it. A change of its rules holds from their next command on.</summary>
-internal sealed class User
-{
-    private volatile UserRules _rules = null!;
-    private volatile Permissions? _restrictions;
-
-    public User(UserRules rules) => Rules = rules;
-
-    public UserRules Rules
-    {
-        get => _rules;
-        set => (_rules, _restrictions) = (value, value.Permissions.AllowEverything ? null : value.Permissions);
-    }
-
-    /// <summary>Null if the user may do everything. Its commands are then not checked at all.</summary>
-    public Permissions? Restrictions => _restrictions;
-
-    public bool IsDeleted { get; set; }
-}
 
 /// <summary>The users in force on a node: its own, and over them those that the cluster keeps. Thread-safe.</summary>
 internal sealed class AccessControl

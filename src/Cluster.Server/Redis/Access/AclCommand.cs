@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
 

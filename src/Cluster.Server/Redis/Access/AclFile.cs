@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Server.Users;
 using Cluster.Storage.Platform;
 
 namespace Cluster.Server.Redis.Access;

@@ -1,7 +1,9 @@
 using System.Net;
 using System.Text;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Users;
 using Cluster.Shards.Threads;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.Server.Redis.Commands;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
 
@@ -41,6 +43,14 @@ internal sealed class UserEditor
     /// <summary>Valid after <see cref="Apply(IReadOnlyList{string})"/> has succeeded.</summary>
     public UserRules Result =>
         new(_isOn, _needsNoPassword, [.. _hashes], _skipsSanitizing, new Permissions(_name, [.. _selectors])) { Grants = [.. _grants] };
+
+    /// <summary>Reads the result of <see cref="UserRules.ToString"/>. Null if a rule is invalid.</summary>
+    public static UserRules? Parse(string line)
+    {
+        string[] words = line.Split(' ');
+        var editor = new UserEditor(words[1], null, startsWithAllChannels: false);
+        return editor.Apply(words[2..]) is null ? editor.Result : null;
+    }
 
     /// <summary>A selector in parentheses may span several words.</summary>
     public RuleError? Apply(IReadOnlyList<string> words)

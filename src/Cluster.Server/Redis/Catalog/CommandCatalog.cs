@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Redis.Catalog;

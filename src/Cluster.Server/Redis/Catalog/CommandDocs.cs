@@ -1,3 +1,4 @@
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Redis.Catalog;

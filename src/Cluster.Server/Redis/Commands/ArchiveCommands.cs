@@ -1,4 +1,4 @@
-using Cluster.Server.Http.Archive;
+using Cluster.Server.Http.Documents;
 
 namespace Cluster.Server.Redis.Commands;
 

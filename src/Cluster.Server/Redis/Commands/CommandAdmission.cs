@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Cluster.Commands.Table;
-using Cluster.Server.Redis.Pipeline;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -2,6 +2,7 @@ using Cluster.Commands.Journals;
 using Cluster.Commands.Placement;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
 

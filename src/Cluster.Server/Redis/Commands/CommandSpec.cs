@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Server.Redis.Access;
 
 namespace Cluster.Server.Redis.Commands;
 

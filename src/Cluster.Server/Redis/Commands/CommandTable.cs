@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Catalog;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;

@@ -1,4 +1,5 @@
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
 

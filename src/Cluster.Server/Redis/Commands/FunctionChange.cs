@@ -4,7 +4,7 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
 using Cluster.Commands.Scripting;
-using Cluster.Shards.Execution;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Commands;
 

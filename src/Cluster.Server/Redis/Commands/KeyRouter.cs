@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Requests;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Server.Redis.Commands;
 

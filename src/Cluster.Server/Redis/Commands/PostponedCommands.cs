@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
 

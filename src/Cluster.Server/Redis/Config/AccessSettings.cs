@@ -1,3 +1,4 @@
+using Cluster.Server.Redis.Access;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;

@@ -1,3 +1,4 @@
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 

@@ -1,4 +1,4 @@
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;

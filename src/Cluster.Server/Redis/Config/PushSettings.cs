@@ -1,4 +1,5 @@
 using Cluster.Actors.PubSub;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Pipeline;
 
 namespace Cluster.Server.Redis.Config;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 
 namespace Cluster.Server.Redis.Diagnostics;
 

@@ -1,4 +1,5 @@
 using System.Numerics;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 
 namespace Cluster.Server.Redis.Diagnostics;

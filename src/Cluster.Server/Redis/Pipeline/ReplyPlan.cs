@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
 
 namespace Cluster.Server.Redis.Pipeline;
 

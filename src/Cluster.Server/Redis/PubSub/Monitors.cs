@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Cluster.Actors.PubSub;
+using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.PubSub;
 

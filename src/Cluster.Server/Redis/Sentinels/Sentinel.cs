@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Actors.PubSub;
+using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.Sentinels;
 

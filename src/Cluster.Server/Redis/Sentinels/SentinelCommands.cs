@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.Sentinels;
 

@@ -1,3 +1,5 @@
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Protocol;
 

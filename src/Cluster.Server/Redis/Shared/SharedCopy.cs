@@ -1,4 +1,7 @@
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
+using Cluster.Server.Users;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Redis.Shared;
@@ -39,7 +42,7 @@ internal sealed class SharedCopy(RespServices services, ILogger log)
 
     private UserRules Parse(string name, string line)
     {
-        if (UserRules.Parse(line) is { } rules) return rules;
+        if (UserEditor.Parse(line) is { } rules) return rules;
         log.LogError("the user {User} is off on this node, because it has a rule that this release lacks", name);
         return UserRules.Nothing(name);
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Cluster.Server.Redis.Access;
 
 namespace Cluster.Server.Redis.Shared;
 
@@ -56,12 +57,12 @@ internal sealed class SharedDocument
     private RuleError? Set(UserChange change)
     {
         string? before = Users.GetValueOrDefault(change.Name) ?? change.Start;
-        var current = before is null ? null : UserRules.Parse(before);
+        var current = before is null ? null : UserEditor.Parse(before);
         if (before is not null && current is null) return new RuleError(null, "the user has a rule that the meta leader's release lacks");
         var editor = new UserEditor(change.Name, current, change.StartsWithAllChannels);
         if (editor.Apply(change.Rules) is { } error) return error;
         string line = editor.Result.ToString();
-        if (UserRules.Parse(line)?.ToString() != line)
+        if (UserEditor.Parse(line)?.ToString() != line)
             return new RuleError(null, $"a stored user has at most {UserEditor.RulesMax} rules, and none in a selector ends with ')'");
         Users[change.Name] = line;
         return null;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Client;
 using SQLitePCL;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Cluster.Server.Http.Serving;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Sqlite.Sql;

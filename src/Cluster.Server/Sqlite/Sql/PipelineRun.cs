@@ -1,3 +1,5 @@
+using Cluster.Server.Http;
+using Cluster.Server.Settings;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;

@@ -1,3 +1,4 @@
+using Cluster.Server.Users;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Sqlite.Sql;

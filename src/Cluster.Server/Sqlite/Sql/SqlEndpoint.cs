@@ -3,8 +3,11 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.PageLogs;
-using Cluster.Server.Buckets;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings;
+using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using static Cluster.Server.Sqlite.Sql.SqlCallException;
@@ -16,7 +19,7 @@ namespace Cluster.Server.Sqlite.Sql;
 /// Takes one Hrana request to the writer (docs/sqlite/sql.md).
 /// Invariant: it makes another attempt only when the last one has committed nothing and never will.
 /// </summary>
-internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDatabases databases, HttpContext context, string route)
+internal sealed class SqlEndpoint(NodeHandle self, PeerClient peers, ClusterDatabases databases, HttpContext context, string route)
 {
     /// <summary>libSQL's clients read an error only if its type has no parameters.</summary>
     private const string JsonType = "application/json";
@@ -28,7 +31,7 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
     private readonly string _name = context.RouteValue("database");
     private readonly CancellationToken _aborted = context.RequestAborted;
 
-    private bool MayBeLarge => resp.Topology.Level >= FeatureLevels.ClusterState;
+    private bool MayBeLarge => self.Topology.Level >= FeatureLevels.ClusterState;
 
     public static Task RefuseAsync(HttpContext context, SqlCallException e) => context.ReplyAsync(
         e.Status, JsonSerializer.SerializeToUtf8Bytes(new { message = e.Message, code = e.Code, error = e.Message }), JsonType);
@@ -113,8 +116,8 @@ internal sealed class SqlEndpoint(RespServices resp, PeerClient peers, ClusterDa
         var head = database.Head;
         try
         {
-            if (head.Holder == resp.NodeId) return await RunHereAsync(call, head.Generation, memory).ConfigureAwait(false);
-            var node = resp.Topology.Current.Find(head.Holder) ?? throw NoWriter(database);
+            if (head.Holder == self.NodeId) return await RunHereAsync(call, head.Generation, memory).ConfigureAwait(false);
+            var node = self.Topology.Current.Find(head.Holder) ?? throw NoWriter(database);
             string url = peers.UrlOf(node, $"{SqliteEndpoint.Path}/{_name}/{call.Route}");
             var buffer = SqlReply.NewBuffer(database.WorkFolder, memory);
             return await SqlForwarding.SendAsync(peers.Lasting, url, call, head.Generation, IsOver, buffer, _aborted).ConfigureAwait(false);

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Cluster.Server.Buckets;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
 using Cluster.Sqlite.Client;
 using Microsoft.AspNetCore.Http;
 
@@ -47,7 +48,7 @@ internal static class SqlForwarding
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or JsonException)
         {
             body.Dispose();
-            throw new SqlCallException(BucketPeers.WasNotSent(e) ? SqlCallException.NotWriter : SqlCallException.Unknown, e.Message);
+            throw new SqlCallException(PeerClient.WasNotSent(e) ? SqlCallException.NotWriter : SqlCallException.Unknown, e.Message);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Cluster.Server.Settings;
 
 namespace Cluster.Server.Sqlite.Sql;
 

@@ -1,3 +1,4 @@
+using Cluster.Server.Settings;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;

@@ -1,3 +1,5 @@
+using Cluster.Server.Settings;
+
 namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>The streams that have a connection. Each belongs to its call, or is parked under a baton. Thread-safe.</summary>

@@ -1,3 +1,4 @@
+using Cluster.Server.Settings;
 using Cluster.Storage;
 using Cluster.Storage.Platform;
 using SQLitePCL;

@@ -1,3 +1,4 @@
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Capture;
 using SQLitePCL;
 using static SQLitePCL.raw;

@@ -1,4 +1,5 @@
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.Batches.Forwarding;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Threads;
+
 namespace Cluster.Shards.Batches.Forwarding;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using Cluster.Commands.Keys;
-using Cluster.Shards.Resharding;
 
 namespace Cluster.Shards.Batches.Routing;
 
@@ -131,7 +130,7 @@ internal static class CommandHome
     private static int OfKey(ShardMap? map, int database, ReadOnlySpan<byte> key, ref int databases, List<SampleKey>? found)
     {
         if (SpaceKeys.IsHidden(key))
-            return SystemKeys.Contains(key) && SystemKeyMove.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
+            return SystemKeys.Contains(key) && SystemKeyHome.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
         databases |= 1 << database;
         found?.Add(new SampleKey(database, key.ToArray()));
         return map?.ShardOf(database, key) ?? HashSlot.Of(key);

@@ -1,3 +1,6 @@
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+
 namespace Cluster.Actors.Shards;
 
 /// <summary>

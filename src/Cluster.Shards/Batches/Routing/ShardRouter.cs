@@ -1,4 +1,5 @@
 using Cluster.Actors.PubSub;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Actors.Shards;

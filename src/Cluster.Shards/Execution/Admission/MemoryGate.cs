@@ -4,11 +4,6 @@ using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Execution.Admission;
 
-/// <summary>The tightest limits among the other replicas of a shard.</summary>
-/// <param name="KeyBytesMax">The replica on <paramref name="Node"/> is full when this node's keys take that much.</param>
-/// <param name="GraceBytes">See <see cref="MemoryGate.GraceOf"/>.</param>
-internal sealed record ReplicaMemory(string Node, long KeyBytesMax, long GraceBytes, long RecordBytesMax);
-
 /// <summary>
 /// Refuses a client's write before it is appended, if a replica has no memory for it. Values are on disk, so lasting memory goes
 /// mostly to keys, pages and expiry times. Owned by the shard's actor.

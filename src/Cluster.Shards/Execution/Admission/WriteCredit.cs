@@ -1,14 +1,8 @@
 using System.Runtime.CompilerServices;
 using Cluster.Replication;
+using Cluster.Shards.Followers.Snapshots;
 
 namespace Cluster.Shards.Execution.Admission;
-
-/// <summary>The progress of a shard's slowest resync.</summary>
-/// <param name="BytesLeft">Unacknowledged bytes of the snapshot; above 0.</param>
-/// <param name="LogBytesLeft">
-/// How much the log may grow before the snapshot's pin is revoked; <see cref="long.MaxValue"/> while that is far off.
-/// </param>
-internal readonly record struct TransferPace(long BytesLeft, long LogBytesLeft);
 
 /// <summary>
 /// What a leader may append. Its log must not outrun the commit, or writes would time out with an unknown outcome. Nor must it outrun a

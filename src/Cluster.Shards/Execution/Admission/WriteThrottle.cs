@@ -1,4 +1,7 @@
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Execution.Admission;
 

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Shards.Execution.Blocking;
 
@@ -8,7 +10,7 @@ namespace Cluster.Shards.Execution.Blocking;
 internal sealed partial class BlockedClients
 {
     /// <summary>Tries complete on the shard's actor, because they never pass through its queue.</summary>
-    public void TryCompleted(BlockedCall call, CommandBatch batch)
+    private void TryCompleted(BlockedCall call, CommandBatch batch)
     {
         if (call.Tries > 1) _retries--;
         call.Try = null;

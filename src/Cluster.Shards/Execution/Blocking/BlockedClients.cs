@@ -1,6 +1,9 @@
 using Cluster.Actors.Peers;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Shards.Execution.Blocking;
 
@@ -126,7 +129,7 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
     {
         if (_calls.Count > 0) SettleCalls(_clock.Now);
         SettleLines();
-        if (_calls.Count > 0 && HasWork) mailbox.Post(Host.Wake.Instance);
+        if (_calls.Count > 0 && HasWork) mailbox.Post(Contracts.Wake.Instance);
     }
 
     /// <summary>Takes over the calls of the previous actor. They keep their deadlines and their places in line.</summary>
@@ -186,8 +189,14 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
         SettleLines();
     }
 
-    /// <summary>Gets the reply to a check.</summary>
+    /// <summary>Gets a try from the call that owns it, or the reply to a check.</summary>
     void IBatchOwner.Completed(CommandBatch batch)
+    {
+        if (batch.Owner is BlockedCall call) TryCompleted(call, batch);
+        else CheckCompleted(batch);
+    }
+
+    private void CheckCompleted(CommandBatch batch)
     {
         _isChecking = false;
         if (batch.ReplyTo(0) is { Kind: ReplyKind.Integer } reply) NoteEpoch(reply.Integer);

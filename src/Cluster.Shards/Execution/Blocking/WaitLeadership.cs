@@ -1,4 +1,5 @@
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution.Blocking;

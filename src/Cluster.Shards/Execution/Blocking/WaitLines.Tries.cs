@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Journals;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Shards.Execution.Blocking;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution.Blocking;

@@ -1,5 +1,4 @@
 using System.Collections;
-using Cluster.Shards.Upkeep;
 using Cluster.Storage.Keys.Usage;
 
 namespace Cluster.Shards.Execution.Sessions;
@@ -7,7 +6,7 @@ namespace Cluster.Shards.Execution.Sessions;
 /// <summary>
 /// Replies that do not fit in a record's stamp lie in a page (C20). Otherwise a failover could lose what a pop has returned.
 /// The pages form a ring by LSN, and each ends with its LSN, or with its complement if it has <see cref="ReplyQuotes"/>.
-/// An instance knows the slots that its leader has written in this period of the <see cref="PageSweep"/> and in the one before.
+/// An instance knows the slots that its leader has written in this period of the <see cref="Upkeep.PageSweep"/> and in the one before.
 /// </summary>
 internal sealed class LongReplies
 {

@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Shards.Execution.Sessions;

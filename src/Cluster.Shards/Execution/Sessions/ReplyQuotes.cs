@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys.Usage;

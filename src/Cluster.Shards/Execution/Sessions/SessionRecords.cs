@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Unicode;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;

@@ -1,7 +1,9 @@
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Notifications;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
-using Cluster.Shards.Host.Status;
-using Cluster.Shards.PubSub;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Memory;

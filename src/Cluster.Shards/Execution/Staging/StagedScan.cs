@@ -1,3 +1,5 @@
+using Cluster.Shards.Execution.Reading;
+
 namespace Cluster.Shards.Execution.Staging;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Shards.Batches;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Execution.Staging;

@@ -1,3 +1,4 @@
+using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Integrity.Mending;

@@ -1,3 +1,4 @@
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 

@@ -1,3 +1,4 @@
+using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Shards.Followers.Repair;

@@ -1,3 +1,5 @@
+using Cluster.Shards.Contracts;
+
 namespace Cluster.Shards.Followers.Repair;
 
 /// <summary>Runs the disk work of repairs, and continues on the shard. The shard is not reopened meanwhile (Reopening.O1).</summary>

@@ -1,4 +1,6 @@
 using Cluster.Actors.Peers;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Shards.Followers.Repair;

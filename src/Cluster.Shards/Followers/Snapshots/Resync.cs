@@ -1,3 +1,7 @@
+using Cluster.Shards.Batches;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+
 namespace Cluster.Shards.Followers.Snapshots;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Memory;
 using Cluster.Storage.Snapshots;
 
@@ -12,7 +13,7 @@ namespace Cluster.Shards.Followers.Snapshots;
 /// Invariants:
 /// F1 Only the one running worker uses the storage engine's receiver.
 /// F2 Chunks of an older stream are ignored. A new stream starts at the receiver's position.
-/// F3 The shard's folder is not touched here. Only <see cref="Reopening"/> replaces it, and only with a verified snapshot.
+/// F3 The shard's folder is not touched here. Only <see cref="Replica.Opening.Reopening"/> replaces it, and only with a verified snapshot.
 /// F4 Waiting chunks are leased. One without room is dropped like a lost one, unless none waits. So the transfer always advances.
 /// A crash leaves the incoming folder. The next fetch resumes it, or keeps the files that another snapshot shares with it.
 /// </remarks>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Followers.Snapshots;

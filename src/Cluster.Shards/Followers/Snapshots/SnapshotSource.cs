@@ -1,4 +1,4 @@
-using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Followers.Snapshots;

@@ -1,7 +1,10 @@
 using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Host.Parking;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Host.Leading;

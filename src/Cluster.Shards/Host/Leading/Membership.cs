@@ -1,5 +1,8 @@
 using System.Text;
-using Cluster.Shards.Host.Parking;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Replica.Parking;
 
 namespace Cluster.Shards.Host.Leading;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
-using Cluster.Shards.Host.Parking;
-using Cluster.Shards.Host.Status;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Host.Leading;
 

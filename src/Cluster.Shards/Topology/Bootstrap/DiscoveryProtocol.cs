@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Topology;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Membership;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Shards.UnsafeRecovery;
 
 namespace Cluster.Actors.Topology.Placement;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Commands.Keys;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;

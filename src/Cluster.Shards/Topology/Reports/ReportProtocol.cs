@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
-using Cluster.Shards.Topology.Reports;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Topology;

@@ -1,7 +1,11 @@
 using Cluster.Commands.Import;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.PubSub;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Time;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Shards.Status;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Time;

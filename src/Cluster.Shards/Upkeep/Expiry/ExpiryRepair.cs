@@ -1,3 +1,5 @@
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Time;

@@ -1,5 +1,7 @@
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Shards.PubSub;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;

@@ -1,4 +1,5 @@
 using Cluster.Commands.Hashes;
+using Cluster.Shards.Batches;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;

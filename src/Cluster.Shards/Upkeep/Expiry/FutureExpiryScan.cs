@@ -1,3 +1,4 @@
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Time;
 

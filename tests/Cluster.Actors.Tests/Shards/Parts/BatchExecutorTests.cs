@@ -1,5 +1,5 @@
 using Cluster.Actors.Shards;
-using Cluster.Shards.Reads;
+using Cluster.Shards.Execution.Reading;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
-using Cluster.Shards.Reads;
+using Cluster.Shards.Replica;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

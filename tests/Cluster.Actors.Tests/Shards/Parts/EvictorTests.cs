@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.Shards;
-using Cluster.Shards.Upkeep.Eviction;
+using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Usage;
 using Xunit;

@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Reads;
+using Cluster.Shards.Execution.Reading;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -1,6 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Execution.Admission;
+using Cluster.Shards.Status;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

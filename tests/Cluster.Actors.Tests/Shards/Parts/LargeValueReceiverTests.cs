@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers;
 using Cluster.Storage;
 using Xunit;
 

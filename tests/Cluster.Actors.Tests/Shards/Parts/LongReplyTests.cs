@@ -1,7 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
-using Cluster.Shards.Reads;
 using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Xunit;

@@ -1,7 +1,7 @@
 using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Host;
+using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;

@@ -1,6 +1,8 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Host;
+using Cluster.Shards.Replica;
 using Cluster.Storage;
 using Xunit;
 

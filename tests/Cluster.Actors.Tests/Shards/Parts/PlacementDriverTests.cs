@@ -1,7 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Host;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

@@ -1,7 +1,9 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Host;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;

@@ -1,5 +1,5 @@
 using Cluster.Actors.Shards;
-using Cluster.Shards.Host;
+using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Xunit;

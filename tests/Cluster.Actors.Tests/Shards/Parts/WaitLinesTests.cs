@@ -1,8 +1,10 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Host;
+using Cluster.Shards.Replica;
 using Xunit;
 using static Cluster.Actors.Tests.Shards.TestClient;
 

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
 using Xunit;

@@ -1,7 +1,7 @@
 using Cluster.Actors.Topology;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Resharding.Planning;
+using Cluster.Shards.Topology.Moves;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,0 +1,25 @@
+using System.Text;
+using Cluster.Server.Http;
+using Cluster.Server.Redis.Commands;
+
+namespace Cluster.Server.Api.Access;
+
+/// <summary>What the client port would let the caller of an HTTP request do.</summary>
+internal static class CallerCommands
+{
+    /// <summary>A connection begins in database 0, so a user without SELECT reaches no other.</summary>
+    public static bool MaySelect(this Caller caller, int database) =>
+        database == 0 || caller.MayRun(0, "SELECT"u8.ToArray(), Encoding.ASCII.GetBytes($"{database}"));
+
+    /// <summary>Whether a list may name that key.</summary>
+    public static bool MaySee(this Caller caller, int database, ReadOnlySpan<byte> key) =>
+        caller.MayRead(database, key) && caller.MaySelect(database);
+
+    public static bool MayRun(this Caller caller, int database, params byte[][] words)
+    {
+        var command = new ArgumentList();
+        foreach (byte[] word in words) command.Add(word);
+        return caller.User is { } user && CommandTable.Find(words[0]) is { } spec
+            && user.Restrictions?.Check(spec, command.Arguments, [], database) is null;
+    }
+}

@@ -1,0 +1,69 @@
+using System.Buffers;
+using System.Net;
+using System.Text;
+using Cluster.Actors.Peers.Security;
+using Cluster.Server.Http;
+using Cluster.Server.Redis;
+using Cluster.Server.Users;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Server.Api.Access;
+
+/// <summary>Finds the caller that a password, the shared secret or a session stands for. It asks no other node.</summary>
+internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool usersNeedGrants)
+{
+    public HttpSessions Sessions { get; } = new(TimeProvider.System);
+
+    /// <summary>What follows that scheme in the Authorization header, or null.</summary>
+    public static string? Shown(HttpContext context, string scheme) =>
+        // Split by hand: a secret may contain commas and quotes, which the header's grammar forbids.
+        context.Request.Headers.Authorization.ToString().Split(' ', 2, StringSplitOptions.TrimEntries) is [var named, [_, ..] shown]
+        && named.Equals(scheme, StringComparison.OrdinalIgnoreCase) ? shown : null;
+
+    public static IPEndPoint? AddressOf(HttpContext context) =>
+        context.Connection.RemoteIpAddress is { } address ? new(address, context.Connection.RemotePort) : null;
+
+    /// <summary>Null if the request has no credentials, or wrong ones.</summary>
+    public Caller? Check(HttpContext context)
+    {
+        if (Shown(context, "Bearer") is { } token)
+        {
+            // libSQL's clients have only a token, so it may also be USER:PASSWORD.
+            byte[] bytes = Encoding.UTF8.GetBytes(token);
+            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes) || IsTokenOfNode(token)) ?? OfToken(context, bytes);
+        }
+
+        if (Shown(context, "Basic") is not { } encoded) return null;
+        var pair = new byte[encoded.Length];
+        return Convert.TryFromBase64String(encoded, pair, out int length) && pair.AsSpan(0, length).IndexOf((byte)':') is >= 0 and var colon
+            ? Check(context, pair[..colon], pair[(colon + 1)..length])
+            : null;
+    }
+
+    /// <summary>The secret goes with any name. A `nopass` user never passes, or the unconfigured `default` would open the port.</summary>
+    public Caller? Check(HttpContext context, byte[] name, byte[] password)
+    {
+        if (OfSecret(() => secrets.Contain(password)) is { } holder) return holder;
+        var named = name is [] ? "default"u8 : name;
+        var (user, hash) = (resp.Access.Find(named), UserRules.HashOf(password));
+        var caller = new Caller(user, () => user?.Rules is { NeedsNoPassword: false } rules && rules.Admits(hash));
+        if (caller.IsValid()) return caller with { NeedsGrants = usersNeedGrants };
+        resp.Access.Log.Add("auth", "http", "AUTH"u8, named, resp.ApplyDefaults(new ClientSession(0, AddressOf(context), null)));
+        return null;
+    }
+
+    /// <summary>Only with the name of a user. The start of an outdated secret must not appear in the ACL log.</summary>
+    private Caller? OfToken(HttpContext context, byte[] token) =>
+        token.AsSpan().IndexOf((byte)':') is >= 0 and var colon && (colon == 0 || resp.Access.Find(token.AsSpan(0, colon)) is not null)
+            ? Check(context, token[..colon], token[(colon + 1)..])
+            : null;
+
+    private Caller? OfSecret(Func<bool> isValid) => secrets.AreNeeded && isValid() ? Caller.WithSecret(isValid) : null;
+
+    private bool IsTokenOfNode(string shown)
+    {
+        var proof = new byte[SharedSecrets.ProofBytes];
+        return shown.Length == 2 * proof.Length && Convert.FromHexString(shown, proof, out _, out _) == OperationStatus.Done
+            && secrets.Verify("http"u8, proof) is not null;
+    }
+}

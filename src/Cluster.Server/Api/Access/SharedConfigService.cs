@@ -1,0 +1,176 @@
+using Cluster.Actors;
+using Cluster.Actors.Slots;
+using Cluster.Server.Http;
+using Cluster.Server.Redis.Config;
+using Cluster.Server.Redis.Shared;
+using Cluster.Shards.Topology;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Api.Access;
+
+/// <summary>
+/// Follows the users and settings in the topology, and sends this node's changes to the meta leader (M13, M14).
+/// A crash before a change commits leaves nothing of it. After the commit it reaches every node with the topology.
+/// </summary>
+internal sealed class SharedConfigService : IAsyncDisposable
+{
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(1);
+
+    private readonly RespServices _resp;
+    private readonly PeerClient _peers;
+    private readonly ILogger _log;
+    private readonly SharedCopy _copy;
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>The document keeps one receipt for each node.</summary>
+    private readonly SemaphoreSlim _oneChange = new(1);
+
+    private NodeContext? _node;
+    private Task _following = Task.CompletedTask;
+    private long _stamp;
+    private bool _hasDocument;
+
+    /// <param name="stored">What the data folder has.</param>
+    /// <param name="isWanted">The setting. A node without it also follows a cluster that keeps users.</param>
+    public SharedConfigService(RespServices resp, PeerClient peers, SharedConfig? stored, bool isWanted, ILogger log)
+    {
+        (_resp, _peers, _log, _copy) = (resp, peers, log, new SharedCopy(resp, log));
+        if (isWanted) (resp.Share, resp.Access.IsBehind) = (CommitAsync, true);
+        Adopt(stored);
+    }
+
+    /// <summary>Called before the node serves data.</summary>
+    public void Attach(NodeContext node, TopologyContent first)
+    {
+        lock (_copy) Adopt(first.SharedConfig);
+        _node = node;
+        Refresh();
+        // A raise needs every node, so the cluster cannot have come to keep users while this one was away (M9).
+        if (first.RequiredLevel < FeatureLevels.PeerRequests) _resp.Access.IsBehind = false;
+    }
+
+    /// <summary>Called once the node has its backend, which some settings need.</summary>
+    public void Start() => _following = FollowAsync(_node!);
+
+    /// <summary>Puts the newest topology into force now.</summary>
+    public void Refresh()
+    {
+        lock (_copy) Adopt(_node?.Topology?.Content.SharedConfig);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _following.ConfigureAwait(false);
+    }
+
+    private void Adopt(SharedConfig? stored)
+    {
+        if (stored is null) return;
+        _resp.Share = CommitAsync;
+        if (_resp.Backend is null) _resp.Access.IsBehind = true;
+        _copy.AdoptUsers(stored);
+        if (!_hasDocument) EndEarlierAccess();
+        _hasDocument = true;
+        if (!_resp.Access.IsBehind) _copy.AdoptSettings();
+    }
+
+    /// <summary>A node without the setting was as open as its own configuration until now. Nothing of that may last.</summary>
+    private void EndEarlierAccess()
+    {
+        if (_resp.Backend is null) _resp.Access.DropChanges();
+        _resp.Access.RecheckSignIns();
+        // These receive data without sending another command.
+        var listeners = _resp.Clients.All.Where(session => session is { IsMonitor: true } or { Connection.IsSubscribed: true });
+        foreach (var session in listeners.Where(session => !session.User.Rules.Admits(session.PasswordHash))) session.Connection?.Close();
+    }
+
+    private async Task FollowAsync(NodeContext node)
+    {
+        var (access, newer) = (_resp.Access, Task.CompletedTask);
+        string? offered = null;
+        string[] overridden = [];
+        bool isBounded = false;
+        while (!_stop.IsCancellationRequested)
+        {
+            if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
+            Refresh();
+            isBounded = isBounded || TryPublishBound(node);
+            if (_resp.Share is not null && _resp.Topology.Level >= FeatureLevels.PeerRequests)
+            {
+                string? own = access.OwnDefault is { IsUnprotected: false } rules ? rules.ToString() : null;
+                if ((access.IsBehind || own != offered) && await TryCatchUpAsync(own).ConfigureAwait(false)) offered = own;
+                (var reported, overridden) = (overridden, access.Overridden);
+                foreach (string name in overridden.Except(reported))
+                    _log.LogWarning("the cluster keeps the user {User}, so this node's ACL file and password do not apply to it", name);
+            }
+
+            await newer.WaitAsync(ReviewInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>A higher bound than the file's may have been stored while this node was away (M16).</summary>
+    private bool TryPublishBound(NodeContext node)
+    {
+        if (_resp.RestartedAt is not null && node.Topology?.Content.Nodes.Length != 1 && !node.IsTopologyCurrent) return false;
+        lock (_copy)
+        {
+            Refresh();
+            if (!_resp.Access.IsBehind) EvictionSettings.Publish(_resp);
+        }
+
+        return true;
+    }
+
+    private async Task<bool> TryCatchUpAsync(string? ownDefault)
+    {
+        if (await SendAsync(new SharedChange { Fallback = ownDefault }).ConfigureAwait(false) is { Error: not null }) return false;
+        if (!_resp.Access.IsBehind) return true;
+        lock (_copy)
+        {
+            _copy.AdoptSettings();
+            _resp.Access.RecheckSignIns();
+            _resp.Access.IsBehind = false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Waits for the other nodes, so that a client can use a new password anywhere. A silent node catches up later.</summary>
+    private async Task<(string? Error, int Deleted)> CommitAsync(SharedChange change)
+    {
+        var outcome = await SendAsync(change).ConfigureAwait(false);
+        if (outcome.Error is not null) return outcome;
+        var topology = _resp.Topology.Current;
+        string target = $"{SharedConfigEndpoint.Path}?epoch={topology.Epoch}";
+        await Task.WhenAll(topology.Nodes.Where(node => node.Id != _resp.NodeId && node.Status is not NodeStatus.Down)
+            .Select(node => _peers.AskAsync<SharedConfigState>(node, HttpMethod.Get, target))).ConfigureAwait(false);
+        return outcome;
+    }
+
+    private async Task<(string? Error, int Deleted)> SendAsync(SharedChange change)
+    {
+        if (!await _oneChange.WaitAsync(_resp.WriteTimeout).ConfigureAwait(false))
+            return ("TRYAGAIN earlier changes of users or settings still wait for the meta shard", 0);
+        try
+        {
+            _stamp = Math.Max(Math.Max(_stamp, OwnReceipt()?.Stamp ?? 0) + 1, _node!.Clocks.Hybrid.Now);
+            var batch = CommandBatch.Rent();
+            AdminRequest.AddTo(batch, _resp.NodeId, SharedDocument.Encode(change with { Stamp = _stamp }));
+            var sending = new SlotClient(_node.Shards!.Router).Submit(ShardId.Meta, batch);
+            await ((Task)sending).WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            string? error = sending.IsCompleted ? (await sending.ConfigureAwait(false)).Error : "the node is stopping";
+            Refresh();
+            if (OwnReceipt() is { } receipt && receipt.Stamp == _stamp) return (null, receipt.Deleted);
+            if (error is null) return ("TRYAGAIN a change from before this node's restart came first", 0);
+            if (error.StartsWith("ERR ", StringComparison.Ordinal)) return (error, 0);
+            return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({error.Replace("TRYAGAIN ", "", StringComparison.Ordinal)})", 0);
+        }
+        finally
+        {
+            _oneChange.Release();
+        }
+    }
+
+    private SharedDocument.Receipt? OwnReceipt() => _copy.Document.Receipts.GetValueOrDefault(_resp.NodeId);
+}

@@ -1,0 +1,44 @@
+using Cluster.Actors.Slots;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Documents;
+using Cluster.Server.Http.Serving;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Server.Api.Archive;
+
+/// <summary>Sends archive status and snapshot requests to all nodes, because each archives only the shards it leads.</summary>
+internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <param name="order">Requests snapshots before reporting the status.</param>
+    public static (HttpMethod Method, string Path) RouteOf(bool order) =>
+        order ? (HttpMethod.Post, "/api/archive/snapshot") : (HttpMethod.Get, "/api/archive");
+
+    public async Task ReplyAsync(HttpContext context, bool order)
+    {
+        string? warning = order && !context.IsLocalView() ? await CommitOrderAsync().ConfigureAwait(false) : null;
+        if (order) resp.Backend?.Archive?.WantSnapshots();
+        var own = ArchiveDocument.RowOf(resp.NodeName, resp.Backend?.Archive);
+        var (topology, (method, path)) = (resp.Topology.Current, RouteOf(order));
+        var others = await Task.WhenAll(topology.Nodes.Where(node => !context.IsLocalView() && node.Id != resp.NodeId).Select(async node =>
+        {
+            var answer = await peers.AskAsync<ArchiveDocument>(node, method, path + "?view=local", Patience).ConfigureAwait(false);
+            return answer?.Nodes.FirstOrDefault() ?? new ArchiveDocument.NodeRow(node.Name, ArchiveDocument.Silent);
+        })).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new ArchiveDocument([own, .. others], topology.Shards.Length, warning)).ConfigureAwait(false);
+    }
+
+    /// <summary>So that it outlasts the present leaders. They get it directly too, and need no meta shard. Returns a warning.</summary>
+    private async Task<string?> CommitOrderAsync()
+    {
+        if (resp.Backend is not { Archive: not null } backend || resp.Topology.Level < FeatureLevels.ClusterState) return null;
+        var batch = CommandBatch.Rent();
+        AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
+        var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);
+        await ((Task)sending).WaitAsync(PeerClient.BusyPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return sending.IsCompleted && (await sending.ConfigureAwait(false)).Error is null
+            ? null
+            : "the meta shard has not confirmed the order, so a change of leader can lose it";
+    }
+}

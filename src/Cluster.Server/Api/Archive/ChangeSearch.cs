@@ -1,0 +1,53 @@
+using Cluster.Shards.Resharding;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
+
+namespace Cluster.Server.Api.Archive;
+
+/// <summary>What `archive find` and the console share of a search in the archive.</summary>
+internal static class ChangeSearch
+{
+    /// <summary>Returns a line for each part of the archive that could not be searched.</summary>
+    /// <param name="create">Gets the newest listing.</param>
+    public static async Task<List<string>> RunAsync(
+        RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, IEnumerable<int> shards, byte[]? key,
+        Action<ArchivedChange> found, CancellationToken cancellation)
+    {
+        // Lists again if the leases of a running cluster are ahead of the listing.
+        var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
+        var unread = latest.Lacking.Where(item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed);
+        var missing = PlanDocument.LinesOf(unread).ToList();
+        var wanted = key is null ? null : (ReadOnlyMemory<byte>?)key;
+        foreach (int shard in shards)
+        {
+            var unsearched = await ArchiveSearch.RunAsync(planning, create, shard, wanted, found, cancellation).ConfigureAwait(false);
+            missing.AddRange(unsearched.Select(Describe));
+        }
+
+        return missing;
+    }
+
+    /// <summary>The shards that have had the key, oldest first. Without a key, those that have had a part of the database.</summary>
+    public static List<int> ShardsOf(ArchiveCatalog catalog, int database, byte[]? key)
+    {
+        var map = ArchivedMap.MapOf(catalog.History, catalog.ShardCount);
+        return [.. catalog.RequiredShards.Where(shard => shard >= 0
+            && (key is null || catalog.Info is null ? map[shard].Keys.Has(database) : map[shard].Keys.Owns(database, key)))];
+    }
+
+    public static string TypeOf(ArchivedChange change) => KeyTags.NameOf(KeyTags.TypeOf(change.Tag));
+
+    public static string NameOf(ArchivedChangeKind kind) => kind switch
+    {
+        ArchivedChangeKind.Set => "set",
+        ArchivedChangeKind.Delete => "delete",
+        ArchivedChangeKind.FlushDatabase => "flushdb",
+        ArchivedChangeKind.Swap => "swapdb",
+        _ => "flushall",
+    };
+
+    private static string Describe(UnsearchedRecords records) => records.Last.IsNone
+        ? $"all records of {ArchiveNames.Shard(records.Shard)} are missing"
+        : $"records {records.First} to {records.Last} of {ArchiveNames.Shard(records.Shard)} are missing or follow a gap";
+}

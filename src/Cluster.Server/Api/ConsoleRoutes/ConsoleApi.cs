@@ -1,0 +1,100 @@
+using Cluster.Actors;
+using Cluster.Node.Configuration;
+using Cluster.Node.Http;
+using Cluster.Server.Api.Access;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Journals;
+using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Status;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Users;
+using Cluster.Storage.Log;
+using Microsoft.AspNetCore.Http;
+using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
+using static Cluster.Server.Http.Serving.HttpRoute;
+
+namespace Cluster.Server.Api.ConsoleRoutes;
+
+/// <summary>The console's rows of the route table.</summary>
+internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClient peers)
+{
+    public NodeRecorder Recorder { get; } = new(resp);
+
+    public SpaceGuard? Space { private get; set; }
+
+    public ClusterSettings? Settings { private get; set; }
+
+    /// <summary>Null until the shards are known.</summary>
+    public NodeShards? Shards { private get; set; }
+
+    /// <summary>Null until the shards are known, or if archiving is off.</summary>
+    public KeyHistory? History { private get; set; }
+
+    private KeyHistory Archive => History ?? throw new RequestRefusedException(
+        StatusCodes.Status404NotFound, "this node is starting, or has no archive (cluster.archive.url)");
+
+    public HttpRoute[] Routes()
+    {
+        var (commands, keys) = (new CommandEndpoint(resp), new KeyBrowser(resp));
+        var drains = new DrainEndpoint(resp, health, commands);
+        var large = new LargeKeyGatherer(resp, peers, shard => Shards?.StoreOf(shard));
+        return
+        [
+            new(Get, "/", context => ConsoleFiles.SendAsync(context, "index.html"), Right.Public),
+            new(Get, "/console/{file}", context => ConsoleFiles.SendAsync(context, context.RouteValue("file")), Right.Public),
+            new(Get, "/api/overview", Replying(OverviewAsync), Right.View),
+            new(Get, DiagnosisGatherer.Path, Replying(new DiagnosisGatherer(resp, health, peers, () => Settings).GetAsync), Right.View),
+            new(Get, "/api/load", Replying(new LoadGatherer(resp, peers).GetAsync), Right.Keys),
+            new(Get, "/api/load/large-keys", Replying(large.GetAsync), Right.Keys),
+            new(Get, "/api/keys", Replying(keys.ListAsync), Right.Keys),
+            new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
+            .. JournalEndpoint.Routes(resp),
+            new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
+            new(Get, "/api/archive/changes", Replying(request => Archive.ChangesAsync(request)), Right.Keys),
+            new(Get, "/api/archive/value", Replying(request => Archive.ValueAsync(request)), Right.Keys),
+            new(Post, "/api/archive/restore-key", Replying(request => Archive.RestoreAsync(request)), Right.Keys) { IsAudited = true },
+            new(Get, DrainEndpoint.Path, Replying(drains.PreviewAsync), Right.View),
+            new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
+            new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
+            new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
+            new(Post, "/api/replace", Permitted(request => ["REPLACE", request.Text("node")]), Right.Admin),
+            new(Post, "/api/forget", Permitted(request => ["FORGET", request.Text("node")]), Right.Admin),
+            new(Get, ReshardEndpoint.Path, Replying(new ReshardEndpoint(resp, commands).PreviewAsync), Right.Admin),
+            new(Post, ReshardEndpoint.Path, Permitted(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
+            new(Delete, ReshardEndpoint.Path, Permitted(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
+        ];
+
+        RequestDelegate Order(Func<ConsoleRequest, string[]> words) =>
+            Replying(request => commands.AdministerAsync(request, ["CLUSTER", .. words(request)]));
+
+        // Operators have given http:admin to users who may not run these commands, and an upgrade must not add to their rights.
+        RequestDelegate Permitted(Func<ConsoleRequest, string[]> words) => Order(request =>
+        {
+            string[] order = words(request);
+            return request.Caller.IsAnonymous || request.Caller.MayRun(0, ConsoleRequest.Words(["CLUSTER", .. order]))
+                ? order
+                : throw new RequestRefusedException(
+                    StatusCodes.Status403Forbidden, $"this needs the ACL rule +cluster|{order[0].ToLowerInvariant()} besides http:admin");
+        });
+    }
+
+    /// <summary>It asks nodes and not shards, so it needs no quorum.</summary>
+    private async Task<object> OverviewAsync(ConsoleRequest request)
+    {
+        var caller = Caller.Of(request.Context);
+        var own = Recorder.Report(
+            NodeAlarms.Of(resp, health).For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
+        if (request.Context.IsLocalView()) return own;
+        var topology = new TopologyGatherer(resp.NodeId, resp.Topology, peers).GatherAsync(PeerClient.BusyPatience);
+        var others = await peers.AskOthersAsync(
+            resp.Node, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
+            .ConfigureAwait(false);
+        var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
+        var answers = reports.ToDictionary(one => one.Node, one => one.Findings?.For(caller) ?? NodeFindings.OfOlder(one.Alarms));
+        var gathered = await topology.ConfigureAwait(false);
+        var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
+        return OverviewDocument.Of(resp.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
+            with { Archives = History is not null, Events = Recorder.Events.Recent };
+    }
+}

@@ -1,0 +1,70 @@
+using System.Text;
+using Cluster.Commands.Keys;
+using Cluster.Server.Api.Access;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Microsoft.AspNetCore.Http;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Api.ConsoleRoutes;
+
+/// <summary>Ends a request of the console with that status, and the message as its error.</summary>
+internal sealed class RequestRefusedException(int status, string message) : Exception(message)
+{
+    public int Status => status;
+}
+
+/// <summary>The parameters that the console's routes share. A wrong one is a <see cref="RequestRefusedException"/>.</summary>
+internal sealed class ConsoleRequest(HttpContext context)
+{
+    /// <summary>Longer names are not listed, because their escaped form may not fit in a URL.</summary>
+    public const int KeyBytesMax = 1024;
+
+    public HttpContext Context => context;
+
+    public Caller Caller { get; } = Caller.Of(context);
+
+    public CancellationToken Aborted => context.RequestAborted;
+
+    public int Database => Number("db") is < Databases.Count and var number
+        ? (int)number
+        : throw Invalid($"db: expected a database from 0 to {Databases.Count - 1}");
+
+    /// <summary>A key that the caller may read.</summary>
+    public byte[] Key => ByteText.Parse(Text("key")) switch
+    {
+        var key when Actors.Shards.Command.IsReserved(key) => throw Invalid("the key begins with the reserved prefix of system keys"),
+        var key when Caller.MayRead(Database, key) => key,
+        _ => throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not read that key"),
+    };
+
+    public static RequestRefusedException Invalid(string cause) => new(Status400BadRequest, cause);
+
+    /// <summary>A command from bytes, text and numbers.</summary>
+    public static byte[][] Words(params object[] words) =>
+        [.. words.Select(word => word as byte[] ?? Encoding.UTF8.GetBytes(FormattableString.Invariant($"{word}")))];
+
+    public static RequestDelegate Replying<T>(Func<ConsoleRequest, Task<T>> handle)
+        where T : class => async context =>
+    {
+        try
+        {
+            await context.ReplyJsonAsync(await handle(new ConsoleRequest(context)).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException e)
+        {
+            await context.FailAsync(e.Status, e.Message).ConfigureAwait(false);
+        }
+    };
+
+    public string Text(string name) => context.Query(name) ?? throw Invalid($"the parameter {name} is missing");
+
+    public long Number(string name) => context.TryNumber(name, out long value) ? value : throw Invalid($"{name}: expected a whole number");
+
+    /// <summary>For work that stands for a command but does not pass the command path as the caller.</summary>
+    public void Require(params object[] command)
+    {
+        object? denied = !Caller.MaySelect(Database) ? "SELECT" : !Caller.MayRun(Database, Words(command)) ? command[0] : null;
+        if (denied is not null) throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not run {denied} here");
+    }
+}

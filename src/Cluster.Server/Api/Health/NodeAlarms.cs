@@ -1,0 +1,104 @@
+using Cluster.Actors.Slots;
+using Cluster.Node.Http;
+using Cluster.Server.Resources;
+using Cluster.Storage.Slots;
+
+namespace Cluster.Server.Api.Health;
+
+/// <summary>The alarms that only this node can know of.</summary>
+internal static class NodeAlarms
+{
+    private const int ObstaclesMax = 8;
+
+    public static NodeFindings Of(RespServices resp, NodeHealth health)
+    {
+        string name = resp.NodeName;
+        var alarms = OfProcess(resp, health, name);
+        if (resp.Backend is { } backend)
+            alarms = [.. alarms, .. OfReplicas(backend.Directory, name), .. OfArchive(backend, name), .. OfSlots(backend.Directory)];
+        return new(
+            [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
+            resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null);
+    }
+
+    public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
+        Alarm.Of(AlarmKind.Database, problem, $"Fix the named cause in the database's folder on {node}. The node tries again by itself."));
+
+    public static IEnumerable<Alarm> OfBuckets(IEnumerable<string> problems, string node) => problems.Select(problem =>
+        Alarm.Of(AlarmKind.Bucket, problem, $"Fix the named cause on {node}. The node then brings its copy up to date."));
+
+    private static IEnumerable<Alarm> OfProcess(RespServices resp, NodeHealth health, string name)
+    {
+        if (health.Pending is { } cause)
+            yield return Alarm.Of(AlarmKind.NotReady, $"not ready: {cause}", health.Survey is null
+                ? $"Start the seed nodes of {name}. A cluster admits it only while a majority runs. If that is lost for good, "
+                    + "the survivors need `cluster unsafe-recover` (docs/operations/repair.md)."
+                : $"Wait for {name} to start or stop. If that lasts, read its log, and start a majority of the nodes.");
+        foreach (string other in (health.Shards?.CutLinks ?? []).Select(resp.Topology.Current.NameOf))
+            yield return Alarm.Of(AlarmKind.CutLink, $"one of its links is cut: that with {other}",
+                $"Check the network between {name} and {other}, and the certificates of both.");
+        foreach (var alarm in health.AlarmSources.SelectMany(source => source())) yield return alarm;
+    }
+
+    private static Alarm[] OfReplicas(ShardDirectory directory, string name)
+    {
+        ShardCell[] cells = [directory[ShardId.Meta], .. directory.Running];
+        return
+        [
+            .. Where(cell => cell is { State: ShardState.Fenced, IsDiverged: false }, AlarmKind.ReplicaStopped,
+                "the replica has stopped; the node's log says why", $"Fix the cause that the log of {name} names, and restart that node."),
+            .. Where(cell => cell.IsDiverged, AlarmKind.Diverged, "the replica's log differs from its leader's",
+                $"Stop {name}, move the shard's folder out of its data folder, and start it. Keep that folder, and first read "
+                + "\"A diverged replica\" in docs/operations/repair.md."),
+            .. Where(cell => cell.Storage?.Failure is not null, AlarmKind.MergeFailed, "merging has failed",
+                $"Fix the cause that the log of {name} names, and restart that node before its disk fills."),
+            .. Where(cell => cell.Damage.Ranges.Count > 0, AlarmKind.Damaged,
+                "files are damaged and not repaired yet; the node's log names them",
+                $"Keep the other nodes running, so that they repair {name}, and check its device. If no replica has an intact copy, "
+                + "delete the keys that the log names, or set them again. A replication slot keeps a damaged segment until its consumer "
+                + "has passed it, or the slot is dropped."),
+            .. cells.Where(cell => cell is { Obstacle: not null, Leadership.Leader: null }).Take(ObstaclesMax).SelectMany(cell =>
+                Alarm.OfShards(AlarmKind.RecordsLost, $"{cell.Obstacle}", [cell.Shard],
+                    $"Take those steps on {name}, or restore from the archive.")),
+        ];
+
+        Alarm[] Where(Func<ShardCell, bool> holds, AlarmKind kind, string problem, string remedy) =>
+            Alarm.OfShards(kind, problem, cells.Where(cell => cell.HasLocalReplica && holds(cell)).Select(cell => cell.Shard), remedy);
+    }
+
+    private static IEnumerable<Alarm> OfArchive(RespBackend backend, string name)
+    {
+        if (backend.Archive is not { Report: var report } archive) yield break;
+        string? cause = report.Failures.Concat(report.Shards.Select(shard => shard.Problem)).FirstOrDefault(text => text is not null);
+        string remedy = report.IsExcluded ? $"Stop the process that runs on a copy of the folder of {name}. After a crash, wait 30 s."
+            : cause is null ? "Wait for the uploads."
+            : $"Fix the cause ({cause.ReplaceLineEndings(" ")}). Then `cluster archive snapshot` tries again at once.";
+        if (!report.IsWell)
+            yield return Alarm.Of(AlarmKind.Archive, "archiving is behind or failing; see `cluster archive status`", remedy);
+        var stopped = backend.Directory.Running.Where(cell => cell is { HasLocalReplica: true, WritesStopped: true });
+        if (ShardList.Before("writes are stopped until the archive catches up", stopped.Select(cell => cell.Shard)) is { } text)
+            yield return Alarm.Of(AlarmKind.WritesStopped, text, remedy);
+        if (archive.HeartbeatFailure is { } failure)
+            yield return Alarm.Of(AlarmKind.Heartbeat, failure,
+                $"Fix the monitor, or correct `cluster.archive.heartbeat-url` on {name}. Archiving does not depend on it.");
+    }
+
+    private static IEnumerable<Alarm> OfSlots(ShardDirectory directory) =>
+        from cell in directory.Running
+        where cell.State == ShardState.Leading
+        from standing in cell.Slots.Slots
+        where standing.State != SlotState.Reserved
+        group cell.Shard by (standing.Slot.Name, standing.Slot.Kind, IsLost: standing.State == SlotState.Lost) into shards
+        let slot = shards.Key
+        let drop = $"`cluster slot drop {ShellWord.Of(slot.Name)}`"
+        from alarm in Alarm.OfShards(
+            slot.IsLost ? AlarmKind.SlotLost : AlarmKind.SlotAtRisk,
+            $"replication slot {slot.Name} is {(slot.IsLost ? "lost" : "near a limit")}", shards, slot.Kind switch
+            {
+                ReplicationSlotKind.Replica => "Start the node whose replica is out of service. It catches up by itself.",
+                ReplicationSlotKind.Archiver => "Fix what holds up the archive. `cluster archive status` names it.",
+                _ when slot.IsLost => $"Run {drop}. Its consumer needs a new slot, and a fresh copy of the data.",
+                _ => $"Start its consumer. If nothing needs it any more, run {drop}.",
+            })
+        select alarm;
+}

@@ -1,0 +1,124 @@
+using Cluster.Server.Api.Access;
+using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.Slots;
+using Cluster.Server.Api.Status;
+using Cluster.Server.Http.Documents;
+using Cluster.Server.Sqlite;
+using static Cluster.Server.Api.OpenApi.ApiBody;
+using static Cluster.Server.Api.OpenApi.ApiField;
+
+namespace Cluster.Server.Api.OpenApi;
+
+/// <summary>Describes the rows of <see cref="NodeApi"/>. It stands apart, so that a start does not load the replies' types.</summary>
+internal static class ApiOperations
+{
+    public static readonly ApiField[] PathParameters =
+    [
+        Text("slot", "A replication slot."), Text("database", "A SQLite database."), Text("bucket", "A bucket."),
+        Text("id", "A document's _id: 24 hex digits, an integer or a text."), Number("level", "A level of compaction, from 0 to 9."),
+        Number("txid", "The file's last transaction."), Number("part", "A part of the file, from 0."),
+    ];
+
+    private static readonly ApiField OneShard = Number("shard", "Only this shard. The default is all.");
+    private static readonly ApiField Generation = Number("generation", "A generation of the archive from before a recovery.");
+    private static readonly ApiField MaxBytes = Number("maxBytes", "The bytes of log that a slot may retain.");
+    private static readonly ApiField MaxRecords = Number("maxRecords", "The records that a slot may retain.");
+    private static readonly ApiField MaxIdle = Number("maxIdle", "The seconds that its consumer may be away.");
+
+    private static readonly ApiField[] Change =
+    [
+        Number("shard", "The shard."), Number("lsn", "The record."), Number("term", "Its term."), Number("time", "µs since 1970."),
+        Text("op", "What happened, such as put, delete, flush or swap."), Text("type", "The type of a key that is not a string."),
+        Number("db", "The database."), Number("otherDb", "The one that it was swapped with."),
+        Text("key", "A key in UTF-8."), Text("keyBase64", "Any other key."),
+        Text("value", "A value in UTF-8."), Text("valueBase64", "Any other value."), Number("valueBytes", "The size of an omitted value."),
+        Number("expiresAt", "When the key expires."), Flag("more", "The record has further changes."),
+        Number("upTo", "In place of a change: all up to this LSN was sent."), Text("error", "In place of a change: why the stream ends."),
+        new("children", "array", "With an error: a move has replaced the shard, and later changes are in these shards."),
+        new("parents", "array", "With children: the shards to read to their ends before them."),
+    ];
+
+    /// <exception cref="InvalidOperationException">The row has no description.</exception>
+    public static ApiOperation Describe(string method, string path) => $"{method} {path}" switch
+    {
+        "GET /health/live" => new("probeLive", "200 if the process answers", PlainText),
+        "GET /health/ready" => new("probeReady", "200 if every shard has a leader and this node's replicas work", PlainText),
+        "GET /health/serving" => new("probeServing", "200 if this node has caught up and is not cut off", PlainText),
+        "GET /health/replicated" => new("probeReplicated", "200 if all replicas are in place and in service", PlainText),
+        "GET /health/stoppable" => new("probeStoppable", "200 if every shard commits without this node", PlainText),
+        "GET /health/readable" => new("probeReadable", "200 if this node can answer READONLY reads", PlainText),
+        "GET /metrics" => new("getMetrics", "This node's metrics in Prometheus's format", PlainText),
+        "GET /api/openapi.json" => new("getOpenApi", "This document", Json),
+        "GET /api/session" => new("getSession", "The caller's user and rights", Of<SessionDocument>()),
+        "POST /api/session" => new("signIn", "Trade a password for a token", Of<SessionDocument>()) { Request = Of<SignInRequest>() },
+        "DELETE /api/session" => new("signOut", "End the token's session", Of<SessionDocument>()),
+        "GET /api/ports" => new("getPorts", "This node's ports and their TLS", Of<PortsDocument>()),
+        "GET /api/shared-config" => new(
+            "getSharedConfig", "Which stored users and settings this node has", Of<SharedConfigState>(),
+            Number("epoch", "First wait for those of this topology.")),
+        "GET /replication" => new("getReplicationAlias", "The same as /api/replication", Of<ReplicationDocument>()),
+        "GET /api/replication" => new("getReplication", "Replicas and links as this node knows them", Of<ReplicationDocument>()),
+        "GET /api/status" => new("getStatus", "The cluster's nodes, shards and alarms", Of<ClusterStatus>()),
+        "GET /api/topology" => new(
+            "getTopology", "The cluster map", Of<TopologyDocument>(),
+            Number("after", "First wait for an epoch above this one."), Number("wait", "For how many seconds, at most 30.")),
+
+        "GET /api/archive" => new("getArchive", "What each node has archived", Of<ArchiveDocument>()),
+        "POST /api/archive/snapshot" => new("orderSnapshots", "Order a snapshot of each shard", Of<ArchiveDocument>()),
+        "GET /api/archive/points" => new("getRestorePoints", "The times that can be restored", Of<PointsDocument>(), Generation),
+        "GET /api/archive/verify" => new("verifyArchive", "Read and check the whole archive", Of<VerificationDocument>(), Generation),
+        "GET /api/archive/plan" => new(
+            "planRestore", "What a restore would read", Of<PlanDocument>(), Generation,
+            Text("time", "The target, such as 2027-01-31T12:00:00Z. The default is the latest state."), Text("lsn", "Or SHARD:LSN."),
+            Flag("only-shard", "With lsn: only that shard goes back."),
+            Text("if-uncertain", "What to take if a clock was wrong at that time.", "earlier", "later", "stamped")),
+
+        "GET /api/changes/{slot}" => new(
+            "streamChanges", "Stream a shard's changes; a node without a replica redirects with 307", Lines with { Fields = Change },
+            Number("shard", "The default is 0."), Number("after", "An LSN. The default is the slot's position."),
+            Number("maxValue", "Values of more bytes are omitted. The default is 1 MiB."),
+            Text("db", "A database, or all. The default is 0.")),
+        "GET /api/slots" => new(
+            "listSlots", "The replication slots", Json with { Records = [typeof(SlotList), typeof(SlotHistoryDocument)] },
+            Text("view", "Return their history and the default limits instead.", "history")),
+        "PUT /api/slots" => new(
+            "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
+        "POST /api/slots/{slot}" => OnSlot(
+            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver"),
+            Number("from", "The first LSN that it needs."), MaxBytes, MaxRecords, MaxIdle),
+        "PUT /api/slots/{slot}" => OnSlot(
+            "advanceSlot", "Acknowledge changes", Number("through", "The last LSN that is no longer needed.").Required(),
+            Flag("now", "Store the position at once.")),
+        "DELETE /api/slots/{slot}" => OnSlot("dropSlot", "Drop a slot"),
+
+        "GET /api/sqlite" => new("listDatabases", "This node's SQLite databases", Of<DatabaseList>()),
+        "GET /api/sqlite/{database}" => new(
+            "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it.")),
+        "DELETE /api/sqlite/{database}" => new(
+            "deleteDatabase", "Delete a database that no node lists", Of(Number("deletedBytes", "The size of its log.").Required()),
+            Flag("force", "Also if a writer that crashed holds the lease.")),
+        "PUT /api/sqlite/{database}" => new("createDatabase", "Create it unless it exists", Of(Flag("created", "It is new.").Required()))
+        {
+            MayCreate = true,
+        },
+        "GET /api/sqlite/{database}/v2" => new("probeHrana2", "Shows that the node speaks Hrana 2", PlainText),
+        "GET /api/sqlite/{database}/v3" => new("probeHrana3", "Shows that the node speaks Hrana 3", PlainText),
+        "POST /api/sqlite/{database}/v1/execute" => new("runSql1", "Run a statement of Hrana 1", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v1/batch" => new("runSqlBatch1", "Run a batch of Hrana 1", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v2/pipeline" => new("runSql2", "Run a pipeline of Hrana 2", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v3/pipeline" => new("runSql", "Run a pipeline of Hrana 3", Json) { Request = Json },
+        "POST /api/sqlite/{database}/v3/cursor" => new("runSqlCursor", "Run a batch of Hrana 3", Lines) { Request = Json },
+        "POST /api/sqlite/{database}/sync" => new(
+            "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
+            Text("lease", "The lease that came with the writer's path.").Required()),
+        "GET /api/sqlite/{database}/ltx/{level}" => new(
+            "listLtxFiles", "The LTX files of a level", Of<LevelDocument>(), Number("after", "Only those after this transaction.")),
+        "GET /api/sqlite/{database}/ltx/{level}/{txid}/{part}" => new("getLtxPart", "A part of a file", new("application/octet-stream")),
+
+        var row => BucketOperations.Describe(method, path) ?? ConsoleOperations.Describe(row)
+            ?? throw new InvalidOperationException($"describe {row} in ApiOperations"),
+    };
+
+    private static ApiOperation OnSlot(string id, string summary, params ApiField[] query) =>
+        new(id, summary, Of<SlotOutcome>(), [OneShard, .. query]) { Conflict = Of<SlotOutcome>() };
+}

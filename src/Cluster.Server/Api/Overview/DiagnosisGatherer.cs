@@ -1,0 +1,64 @@
+using System.Buffers;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using Cluster.Node.Configuration;
+using Cluster.Node.Http;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Metrics;
+using Cluster.Server.Api.Status;
+using Cluster.Server.Http;
+using Cluster.Server.Users;
+
+namespace Cluster.Server.Api.Overview;
+
+/// <summary>The /api/diagnosis document: each node's share of the file that `cluster diagnose` writes.</summary>
+/// <param name="Silent">The nodes that do not answer, or run an older release.</param>
+internal sealed record DiagnosisDocument(DiagnosisDocument.NodeRow[] Nodes, string[] Silent)
+{
+    /// <param name="Metrics">The samples of /metrics.</param>
+    /// <param name="Settings">Only numbers, durations and choices, and only for a caller who may administer.</param>
+    public sealed record NodeRow(
+        string Node, DateTime Time, string Platform, ReplicationDocument Replication, string[] Metrics,
+        Dictionary<string, string>? Settings = null);
+}
+
+internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, PeerClient peers, Func<ClusterSettings?> settings)
+{
+    public const string Path = "/api/diagnosis";
+
+    private const int DepthMax = 3;
+
+    public async Task<DiagnosisDocument> GetAsync(ConsoleRequest request)
+    {
+        var answers = await peers.AskOthersAsync<DiagnosisDocument>(resp.Node, request.Context).ConfigureAwait(false);
+        var rows = answers.SelectMany(other => other.Answer?.Nodes ?? []).Prepend(Own());
+        return new(
+            [.. rows.Select(row => request.Caller.Has(Right.Admin) ? row : row with { Settings = null })],
+            [.. answers.Where(other => other.Answer is null).Select(other => other.Node.Name)]);
+    }
+
+    /// <summary>
+    /// It chooses by type, and takes no text and no collection. So a later setting with a password, a key or a URL stays out by itself.
+    /// </summary>
+    private static IEnumerable<KeyValuePair<string, string>> FiguresOf(object? value, string name, int depth = 0) => value switch
+    {
+        bool or int or long or double or Enum or TimeSpan => [new(name[1..], FormattableString.Invariant($"{value}"))],
+        null or System.Collections.IEnumerable => [],
+        _ => value.GetType().GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(property => property.CanWrite && depth < DepthMax)
+            .SelectMany(property => FiguresOf(property.GetValue(value), $"{name}.{property.Name}", depth + 1)),
+    };
+
+    private DiagnosisDocument.NodeRow Own()
+    {
+        var metrics = new ArrayBufferWriter<byte>();
+        NodeMetrics.Write(new PrometheusWriter(metrics), resp, health);
+        string platform = $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}, "
+            + RuntimeInformation.FrameworkDescription;
+        return new(
+            resp.NodeName, DateTime.UtcNow, platform, ReplicationDocument.Of(resp),
+            [.. Encoding.UTF8.GetString(metrics.WrittenSpan).Split('\n').Where(line => line is [not '#', ..])],
+            FiguresOf(settings(), "").ToDictionary());
+    }
+}

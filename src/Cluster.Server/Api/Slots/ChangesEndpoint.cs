@@ -1,0 +1,173 @@
+using System.Buffers;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Keys;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Storage;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Server.Api.Slots;
+
+/// <summary>
+/// GET /api/changes/SLOT?shard=N streams committed changes from the slot's position, one JSON object per line. The consumer acknowledges by
+/// advancing the slot, and resumes from there on any node. The next chunk is read only after the previous one has been written to the
+/// connection.
+/// </summary>
+internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
+{
+    private const string Path = "/api/changes/";
+
+    /// <summary>Larger values are omitted. The consumer can read the key or raise ?maxValue.</summary>
+    private const int ValueBytesMax = 1 << 20;
+
+    private const int FlushBytes = 64 << 10;
+
+    /// <summary>How long a reader may stall in a large record while other readers wait for their turn.</summary>
+    private static readonly TimeSpan ContendedStall = TimeSpan.FromSeconds(2);
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        string slot = context.RouteValue("slot");
+        if (resp.Backend is not { Changes: { } feed } backend)
+        {
+            await Fail(context, StatusCodes.Status503ServiceUnavailable, resp.Loading).ConfigureAwait(false);
+            return;
+        }
+
+        if (!context.TryNumber("shard", out long shard) || shard >= backend.Router.Shards || !context.TryNumber("after", out long after)
+            || !context.TryNumber("maxValue", out long valueMax, ValueBytesMax))
+        {
+            await Fail(context, StatusCodes.Status400BadRequest,
+                $"expected {Path}SLOT?shard=N with a shard from 0 to {backend.Router.Shards - 1}, and optionally &after=LSN&maxValue=BYTES")
+                    .ConfigureAwait(false);
+            return;
+        }
+
+        int? database = context.TryNumber("db", out long number) && number < Databases.Count ? (int)number : null;
+        if (database is null && context.Request.Query["db"] != "all")
+        {
+            await Fail(context, StatusCodes.Status400BadRequest, "expected db=all or a db from 0 to 15").ConfigureAwait(false);
+            return;
+        }
+
+        if (!backend.Directory[(int)shard].HasLocalReplica && Elsewhere((int)shard) is { } other)
+        {
+            // A proxy that ends TLS says so in a header.
+            bool isEncrypted = context.Request.IsHttps
+                || (peers.Tls is not null && context.Request.Headers["X-Forwarded-Proto"] == "https");
+            string scheme = isEncrypted ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+            context.Response.Redirect(
+                $"{scheme}://{other}{context.Request.Path}{context.Request.QueryString}", permanent: false, preserveMethod: true);
+            return;
+        }
+
+        await StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database).ConfigureAwait(false);
+    }
+
+    private async Task StreamAsync(HttpContext context, ChangeFeed feed, int shard, string slot, Lsn after, long valueMax, int? database)
+    {
+        var (response, caller) = (context.Response, Caller.Of(context));
+        var lines = new ArrayBufferWriter<byte>(FlushBytes);
+        CommittedRecords? piece = null;
+        Func<Task> send = () => SendAsync(context, lines, feed, piece!);
+        try
+        {
+            await foreach (var records in feed.ReadPiecesAsync(shard, slot, after, context.RequestAborted).ConfigureAwait(false))
+            {
+                if (!response.HasStarted) response.ContentType = "application/x-ndjson; charset=utf-8";
+                piece = records;
+                var reader = new ChangeReader(records, database);
+                while (TryNextReadable(ref reader, caller, out var change))
+                {
+                    await ChangeJson.WriteAsync(lines, change, valueMax, send).ConfigureAwait(false);
+                    if (lines.WrittenCount >= FlushBytes) await send().ConfigureAwait(false);
+                }
+
+                // Lets the consumer of an idle shard see that it is caught up, and acknowledge records that changed no key.
+                lines.Write(ChangeJson.LineOf(new { shard, upTo = records.Last.Value }));
+                await send().ConfigureAwait(false);
+            }
+        }
+        catch (ChangeFeedException e)
+        {
+            // The end is an error too, so that a consumer that knows nothing of moves does not wait for ever.
+            bool hasEnded = e.Children.Count > 0;
+            byte[] line = ChangeJson.LineOf(hasEnded ? new { error = e.Message, e.Children, e.Parents } : new ApiError(e.Message));
+            if (!response.HasStarted)
+            {
+                int status = hasEnded ? StatusCodes.Status410Gone
+                    : e.IsTransient ? StatusCodes.Status503ServiceUnavailable
+                    : StatusCodes.Status409Conflict;
+                await context.ReplyAsync(status, line, HttpExchange.JsonType).ConfigureAwait(false);
+                return;
+            }
+
+            lines.Write(line);
+            await response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The consumer disconnected, or the node is stopping.
+        }
+    }
+
+    /// <summary>Skips the keys that the caller may not read. The last change that it gets of a record ends that record.</summary>
+    private static bool TryNextReadable(ref ChangeReader reader, Caller caller, out Change change)
+    {
+        if (caller.IsAnonymous || caller.User!.Restrictions is null) return reader.TryNext(out change);
+        while (reader.TryNext(out change))
+        {
+            if (!IsReadable(change)) continue;
+            var (ahead, next) = (reader, change);
+            while (!next.EndsRecord && ahead.TryNext(out next))
+                if (IsReadable(next)) return true;
+            change = change with { EndsRecord = true };
+            return true;
+        }
+
+        return false;
+
+        bool IsReadable(Change one) =>
+            one.Kind is not (ChangeKind.Put or ChangeKind.Delete) || caller.MayRead(one.Database!.Value, one.Key.Span);
+    }
+
+    /// <exception cref="OperationCanceledException">The reader has left, or has stalled and was disconnected.</exception>
+    private async Task SendAsync(HttpContext context, ArrayBufferWriter<byte> lines, ChangeFeed feed, CommittedRecords piece)
+    {
+        var writing = context.Response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).AsTask();
+        var timeout = resp.Guard.Limits.StallTimeout;
+        for (var stalled = TimeSpan.Zero; !writing.IsCompleted; stalled += ContendedStall)
+        {
+            if (stalled > TimeSpan.Zero && (feed.IsWaitedFor(piece) || (timeout > TimeSpan.Zero && stalled >= timeout)))
+            {
+                resp.Metrics.ClientEvicted();
+                context.Abort();
+                break;
+            }
+
+            await writing.WaitAsync(ContendedStall).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await writing.ConfigureAwait(false);
+        lines.ResetWrittenCount();
+    }
+
+    /// <summary>The HTTP address of a node that has a replica of the shard.</summary>
+    private string? Elsewhere(int shard)
+    {
+        var topology = resp.Topology.Current;
+        foreach (var view in topology.Shards)
+        {
+            if (view.Shard != shard) continue;
+            foreach (var replica in view.Replicas)
+                if (replica.Node != resp.NodeId && topology.Find(replica.Node) is { Status: Cluster.Actors.Topology.NodeStatus.Up } node)
+                    return node.Http;
+        }
+
+        return null;
+    }
+
+    private static Task Fail(HttpContext context, int status, string text) =>
+        context.ReplyAsync(status, ChangeJson.LineOf(new ApiError(text)), HttpExchange.JsonType);
+}

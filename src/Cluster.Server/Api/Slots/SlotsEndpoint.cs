@@ -1,0 +1,128 @@
+using Cluster.Actors.Slots;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Users;
+using Cluster.Storage.Archive.Upload;
+using Microsoft.AspNetCore.Http;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Api.Slots;
+
+/// <summary>
+/// Serves one request below /api/slots. A slot is changed on one shard (?shard=N) or all. The changes are idempotent, and any node forwards
+/// them to the leaders.
+/// </summary>
+internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, PeerClient peers, HttpContext context)
+{
+    public const string Path = "/api/slots";
+    private const string LocalView = Path + "?view=local";
+
+    private const string Usage =
+        "expected POST with kind=archiver or consumer, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; "
+        + "or PUT, or DELETE";
+
+    private string Name => context.RouteValue("slot");
+
+    public Task GetAsync() => context.Query("view") == "history" ? HistoryAsync() : ListAsync();
+
+    public Task CreateAsync() =>
+        context.Query("kind") is null or "" or "archiver" or "consumer" && context.TryNumber("from", out long from)
+        && TryLimits(out long records, out long bytes, out long idle)
+            ? ChangeAsync(SlotCommand.Create(context.Query("kind") == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle)))
+            : InvalidAsync(Usage);
+
+    public Task AdvanceAsync() => context.Query("through") is not null && context.TryNumber("through", out long through)
+        ? ChangeAsync(SlotCommand.Advance(through, context.Query("now") == "true"))
+        : InvalidAsync("expected ?through=LSN, the last record that the consumer no longer needs, and optionally &now=true");
+
+    public Task DropAsync() => ChangeAsync(SlotCommand.Drop());
+
+    public Task RefuseAsync() => Name.Length > 0
+        ? InvalidAsync(Usage)
+        : context.FailAsync(Status405MethodNotAllowed, $"expected GET or PUT {Path}, or POST, PUT or DELETE {Path}/NAME");
+
+    public Task SetLimitsAsync() => context.Query("maxBytes") is not null && TryLimits(out long records, out long bytes, out long idle)
+        ? SetLimitsAsync(records, bytes, idle)
+        : InvalidAsync("expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
+
+    /// <summary>Below feature level 7 it sets the limits here and, unless a node sent the request, on all other nodes.</summary>
+    private async Task SetLimitsAsync(long records, long bytes, long idle)
+    {
+        var limits = new SetSlotLimits(records, bytes, idle * 1_000_000);
+        if (backend.Slots is { AreLimitsShared: true } shared)
+        {
+            string? refusal = await shared.ShareAsync(limits).ConfigureAwait(false);
+            await (refusal is null ? HistoryAsync() : context.FailAsync(Status503ServiceUnavailable, refusal)).ConfigureAwait(false);
+            return;
+        }
+
+        var set = backend.Slots is { } manager ? await manager.SetAsync(limits).ConfigureAwait(false) : null;
+        var others = context.IsLocalView() ? [] : resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).ToArray();
+        string target = $"{LocalView}&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}";
+        var answers = await Task.WhenAll(others.Select(node => peers.AskAsync<SlotHistoryDocument>(node, HttpMethod.Put, target)))
+            .ConfigureAwait(false);
+        var unreachable = others.Where((_, i) => answers[i] is null).Select(node => node.Name).ToList();
+        if (set is null) unreachable.Insert(0, resp.NodeName);
+        string error = $"not set on {string.Join(", ", unreachable)}: repeat the request when these nodes are reachable";
+        await (unreachable.Count > 0 ? context.FailAsync(Status503ServiceUnavailable, error) : HistoryAsync()).ConfigureAwait(false);
+    }
+
+    private async Task HistoryAsync()
+    {
+        var reply = backend.Slots is { } manager && await manager.GetAsync().ConfigureAwait(false) is { } settings
+            ? context.ReplyJsonAsync(SlotHistoryDocument.Of(resp.NodeName, settings))
+            : context.FailAsync(Status503ServiceUnavailable, "this node's slot manager is not responding: try again");
+        await reply.ConfigureAwait(false);
+    }
+
+    private bool TryLimits(out long records, out long bytes, out long idle) =>
+        context.TryNumber("maxRecords", out records) & context.TryNumber("maxBytes", out bytes) & context.TryNumber("maxIdle", out idle)
+        && idle <= int.MaxValue;
+
+    private Task InvalidAsync(string expected) => context.FailAsync(Status400BadRequest, expected);
+
+    private async Task ChangeAsync(SlotCommand command)
+    {
+        // Either could cost others their data: by a full disk, or by a hole in the archive.
+        bool exceedsFeed = command.Limits != default || context.Query("kind") == "archiver" || Name == ArchiveSource.SlotName;
+        if (exceedsFeed && !Caller.Of(context).Has(Right.Admin))
+        {
+            await context.FailAsync(Status403Forbidden, "limits and archiver slots need the ACL rule http:admin").ConfigureAwait(false);
+            return;
+        }
+
+        var slots = new SlotClient(backend.Router);
+        if (!context.TryNumber("shard", out long only, missing: -1) || only >= slots.Shards)
+        {
+            await InvalidAsync($"expected a shard from 0 to {slots.Shards - 1}, got '{context.Query("shard")}'").ConfigureAwait(false);
+            return;
+        }
+
+        var replies = only < 0
+            ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
+            : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
+        var rows = Array.ConvertAll(
+            replies, row => new SlotOutcome.ShardRow(row.Shard, row.Reply.Error, row.Reply.Restart > 0 ? row.Reply.Restart : null));
+        await context.ReplyJsonAsync(new SlotOutcome(Name, rows), rows.All(row => row.Error is null) ? Status200OK : Status409Conflict)
+            .ConfigureAwait(false);
+    }
+
+    private async Task ListAsync()
+    {
+        var topology = resp.Topology.Current;
+        var map = backend.Router.Map;
+        var cells = map.Running.Select(shard => backend.Directory[shard]).ToArray();
+        // A parked shard's published state dates from when it was last active, so ask its leader.
+        var answers = topology.Nodes
+            .Where(node => !context.IsLocalView() && node.Id != resp.NodeId && cells.Any(cell => cell.Leadership.Leader == node.Id))
+            .ToDictionary(node => node.Id, node => peers.AskAsync<SlotList>(node, HttpMethod.Get, LocalView));
+        var rows = await Task.WhenAll(cells.Select(async cell =>
+        {
+            var leader = cell.Leadership.Leader;
+            var known = leader is { } id && answers.TryGetValue(id, out var answer) ? await answer.ConfigureAwait(false) : null;
+            return known?.Shards.FirstOrDefault(row => row.Shard == cell.Shard && row.View == "leader")
+                ?? SlotList.RowOf(cell, leader == resp.NodeId, topology);
+        })).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new SlotList(resp.NodeName, [.. rows.Select(row => row.In(map))])).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Concurrent;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Http;
+
+namespace Cluster.Node.Http;
+
+/// <summary>Whether the node is ready, and if not, why.</summary>
+public sealed class NodeHealth
+{
+    private volatile string? _notReadyBecause = "starting";
+    private volatile bool _hasCaughtUp;
+
+    /// <summary>Null until the shards are known.</summary>
+    internal ShardAvailability? Shards { get; set; }
+
+    /// <inheritdoc cref="Shards"/>
+    internal HealthSurvey? Survey { get; set; }
+
+    internal ClusterHealth Verdict => Survey?.Take() ?? ClusterHealth.Starting;
+
+    /// <summary>Why the node serves no data, whatever its shards do. Returns null if it does.</summary>
+    internal Func<string?> Hold { get; set; } = static () => null;
+
+    /// <summary>Null = ready. The host sets it while the node starts or stops; in between the shards decide.</summary>
+    public string? NotReadyBecause { get => _notReadyBecause ?? Shards?.Problem() ?? Hold(); set => _notReadyBecause = value; }
+
+    /// <summary>What the node itself waits for, apart from its shards.</summary>
+    internal string? Pending => _notReadyBecause ?? Hold();
+
+    /// <inheritdoc cref="ClusterHealth.WhyNotServing"/>
+    internal string? NotServingBecause
+    {
+        get
+        {
+            if (_notReadyBecause is not null || Survey is not { } survey) return Pending;
+            var verdict = survey.Take();
+            if (verdict.Shards is not [] && !verdict.AwaitedOn(survey.Self).Any()) _hasCaughtUp = true;
+            return verdict.WhyNotServing(survey.Self, _hasCaughtUp) ?? Hold();
+        }
+    }
+
+    /// <inheritdoc cref="ClusterHealth.WhyNotReplicated"/>
+    internal string? NotReplicatedBecause => _notReadyBecause ?? Survey?.Take().WhyNotReplicated(Survey.Self) ?? Hold();
+
+    /// <inheritdoc cref="ClusterHealth.WhyNotStop"/>
+    internal string? NotStoppableBecause => Verdict.WhyNotStop(Survey?.Self ?? Guid.Empty);
+
+    /// <summary>Unlike <see cref="NotReplicatedBecause"/>, it ends also in a cluster of too few nodes.</summary>
+    internal bool AwaitsReplicas => Pending is not null || Verdict.IsSettling(Survey?.Self ?? Guid.Empty);
+
+    internal ConcurrentQueue<Func<IEnumerable<Alarm>>> AlarmSources { get; } = new();
+
+    /// <summary>Each part is added when it starts.</summary>
+    internal ConcurrentQueue<IMonitored> Monitored { get; } = new();
+}

@@ -1,0 +1,24 @@
+using Cluster.Actors.Archive;
+using Cluster.Actors.Peers;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+
+namespace Cluster.Node.Resp;
+
+/// <summary>The shards of the node, once they are known. Replaced as a whole.</summary>
+/// <param name="Router">Where commands go.</param>
+/// <param name="Directory">What this node knows of each shard's leader.</param>
+public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
+{
+    /// <summary>The links to other nodes, for operators.</summary>
+    public LinkDirectory Links { get; init; } = new();
+
+    /// <summary>For readers of changes; null without actors.</summary>
+    public ChangeFeed? Changes { get; init; }
+
+    /// <summary>Limits and history of replication slots; null without actors.</summary>
+    public SlotManagerClient? Slots { get; init; }
+
+    /// <summary>Null: this node archives nothing.</summary>
+    public ArchiveContext? Archive { get; init; }
+}

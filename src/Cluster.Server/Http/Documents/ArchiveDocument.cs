@@ -1,0 +1,48 @@
+using System.Runtime.InteropServices;
+using Cluster.Actors.Archive;
+using Cluster.Server.Http.Serving;
+using Cluster.Storage.Archive.Layout;
+
+namespace Cluster.Server.Http.Documents;
+
+/// <summary>The /api/archive document.</summary>
+/// <param name="ShardCount">Without the meta shard.</param>
+internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? ShardCount = null, string? Warning = null)
+{
+    /// <summary>The state of a node that does not answer. Its row has no other fields.</summary>
+    public const string Silent = "silent";
+
+    public sealed record NodeRow(
+        string Node, string State, string? Address = null, double? LastLagSeconds = null, long? Tails = null, long? MergedTails = null,
+        long? Segments = null, long? Snapshots = null, long? Bytes = null, long? Failures = null, long? UploadBytesPerSecond = null,
+        string[]? Problems = null, ShardRow[]? Shards = null) : IWritesNulls
+    {
+        public bool WritesNull(string field) => field == "address" && State != Silent;
+    }
+
+    public sealed record ShardRow(
+        int Shard, string Name, string State, long ArchivedLsn, [Optional] string? ArchivedDigest,
+        long ArchivedTime, long CommittedLsn, long SegmentsLsn, long GapRecords, long GapBytes, double GapSeconds,
+        long HeldBytes, long NewestSnapshot, string? Problem);
+
+    public static NodeRow RowOf(string node, ArchiveContext? archive)
+    {
+        var (report, counters) = (archive?.Report ?? ArchiveReport.None, archive?.Archiver.Counters);
+        var shards = report.Shards.Select(shard => new ShardRow(
+            shard.Shard, ArchiveNames.Shard(shard.Shard), ApiJson.NameOf(shard.State), shard.Archived.Value, $"{shard.ArchivedDigest:x16}",
+            shard.ArchivedTime, shard.Committed.Value, shard.Segments.Value, shard.GapRecords, shard.GapBytes, shard.GapAge.TotalSeconds,
+            shard.HeldBytes, shard.NewestSnapshot, shard.Problem));
+        return new(
+            node, StateOf(archive, report), report.Address, counters?.LastLag.TotalSeconds, counters?.Tails, counters?.MergedTails,
+            counters?.Segments, counters?.Snapshots, counters?.Bytes, counters?.Failures, archive?.Archiver.UploadBytesPerSecond,
+            [.. report.Failures], [.. shards]);
+    }
+
+    /// <summary>A node is behind while a shard is finding its position, needs a snapshot or has a problem.</summary>
+    public static string StateOf(ArchiveContext? archive, ArchiveReport report) =>
+        archive is null ? "off"
+        : report.IsExcluded ? "excluded"
+        : report.Failures.Count > 0 ? "failing"
+        : report.Address is null ? "starting"
+        : report.IsWell ? "archiving" : "behind";
+}

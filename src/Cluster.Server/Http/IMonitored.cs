@@ -1,0 +1,7 @@
+namespace Cluster.Server.Http;
+
+/// <summary>A part of a node that has metrics of its own.</summary>
+internal interface IMonitored
+{
+    void WriteMetrics(MetricWriter to);
+}

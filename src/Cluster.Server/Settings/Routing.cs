@@ -1,0 +1,8 @@
+namespace Cluster.Node.Resp;
+
+/// <summary>How a node serves a key whose shard it does not lead.</summary>
+public enum Routing
+{
+    Forward,
+    Redirect,
+}

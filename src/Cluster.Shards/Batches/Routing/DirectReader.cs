@@ -1,0 +1,136 @@
+using System.Runtime.CompilerServices;
+using Cluster.Shards.Batches.Telemetry;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Batches.Routing;
+
+/// <summary>
+/// Reads a batch of GETs on the thread of its connection, so that one shard's reads use many cores (docs/design/commands.md#direct-reads).
+/// It takes only the plain case, and leaves any other batch to the shard untouched. A replica has one for each role and term. Any thread.
+/// </summary>
+/// <param name="term">The term in which the replica leads. None: it serves only READONLY batches.</param>
+internal sealed class DirectReader(
+    ShardRouter router, HybridClock hybrid, TimeProvider time, ShardStore store, ShardCounters counters, KeyTraffic traffic, Term term)
+{
+    private const int KeysMax = 256;
+
+    /// <summary>Larger replies would hold an event loop, and need the shard's limits.</summary>
+    private const int ReplyBytesMax = 256 << 10;
+
+    [ThreadStatic]
+    private static SpaceKeys? t_keys;
+
+    private readonly MonotonicClock _clock = new(time);
+    private long _confirmedUntil = long.MinValue;
+
+    public Term Term => term;
+
+    /// <summary>Before this monotonic time no other replica can lead (R7). The shard's actor sets it.</summary>
+    public long ConfirmedUntil
+    {
+        get => Volatile.Read(ref _confirmedUntil);
+        set
+        {
+            if (value != _confirmedUntil) Volatile.Write(ref _confirmedUntil, value);
+        }
+    }
+
+    /// <summary>Sets all replies or none. Unless the batch is READONLY, they count only once the leadership is confirmed.</summary>
+    [SkipLocalsInit]
+    public bool TryRead(CommandBatch batch)
+    {
+        if (!Takes(batch)) return false;
+        Span<KeyHash> hashes = stackalloc KeyHash[batch.Count];
+        Span<KeyLookup> found = stackalloc KeyLookup[batch.Count];
+        Span<byte> spaces = stackalloc byte[batch.Count];
+        try
+        {
+            if (TryFind(batch, spaces, hashes, found) && ArePlain(batch, found, out int hits) && TryCopy(batch, spaces, hashes, found))
+            {
+                Count(batch, hashes, hits);
+                return true;
+            }
+        }
+        catch (Exception e) when (e is ObjectDisposedException or OutOfMemoryException)
+        {
+            // The store has closed meanwhile, or the reply has no memory. The shard decides what the client gets.
+        }
+
+        batch.ClearReplies();
+        return false;
+    }
+
+    private bool Takes(CommandBatch batch)
+    {
+        if (batch.HasWrite || batch.Count > KeysMax || (batch.ReadOnly ? batch.MaxStalenessMicros > 0 : term.IsNone)) return false;
+        for (int i = 0; i < batch.Count; i++)
+            if (batch[i].Kind != CommandKind.Get || batch.IsAnswered(i)) return false;
+        return !batch.Attempt.FollowsDeferred && !router.ReplyMemory.IsShort;
+    }
+
+    private bool TryFind(CommandBatch batch, Span<byte> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
+    {
+        var commit = store.CommitLsn;
+        var keys = t_keys ??= new SpaceKeys();
+        for (int i = 0; i < hashes.Length; i++)
+        {
+            int database = batch[i].Database;
+            spaces[i] = i > 0 && database == batch[i - 1].Database ? spaces[i - 1] : (byte)store.Databases.CommittedSpaceOf(database);
+            hashes[i] = store.HashOf(keys.Of(spaces[i], batch.Key(i)));
+            if (hashes[i].IsHidden) return false;
+        }
+
+        return store.Settled.TryFind(commit, hashes, found);
+    }
+
+    /// <summary>Only the shard deletes an expired key (S11), reads the pages of a string, defers a reply, and announces a miss.</summary>
+    private bool ArePlain(CommandBatch batch, ReadOnlySpan<KeyLookup> found, out int hits)
+    {
+        long now = hybrid.Now, bytes = 0;
+        hits = 0;
+        foreach (ref readonly var lookup in found)
+        {
+            if (lookup.Tag != 0 || lookup.IsExpired(now)) return false;
+            bytes += lookup.Location.Length;
+            hits += lookup.Found ? 1 : 0;
+        }
+
+        return bytes <= ReplyBytesMax && (!batch.Allowance.IsPresent || bytes < batch.Allowance.Bytes)
+            && (hits == found.Length || !router.Broker.Notifications.Includes(KeyEvent.Miss));
+    }
+
+    /// <summary>Returns false if a value is not in memory, or if a merge has just moved it.</summary>
+    private bool TryCopy(CommandBatch batch, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
+    {
+        var keys = t_keys!;
+        for (int i = 0; i < hashes.Length; i++)
+        {
+            if (i % DirectoryLoad.PrefetchMax == 0 && Math.Min(DirectoryLoad.PrefetchMax, hashes.Length - i) is var ahead)
+                store.Settled.PrefetchValues(hashes.Slice(i, ahead), found.Slice(i, ahead));
+            if (!found[i].Found)
+            {
+                batch.SetNil(i);
+                continue;
+            }
+
+            var key = keys.Of(spaces[i], batch.Key(i));
+            var to = batch.SetBulk(i, Math.Max(0, found[i].ValueLength(key.Length)));
+            if (store.ReadWholeFromMemory(hashes[i], found[i].Location, key, to) != ValueReadOutcome.Copied) return false;
+        }
+
+        return true;
+    }
+
+    private void Count(CommandBatch batch, ReadOnlySpan<KeyHash> hashes, int hits)
+    {
+        long reads = counters.CountDirect(batch.Count);
+        traffic.CountDirect(hits, batch.Count - hits);
+        batch.Progress.CountedGets = batch.Count;
+        if (batch.NoTouch) return;
+        traffic.Hot.NoteAll(batch);
+        // No turn of a parked shard advances the clock.
+        store.Directory.Access.AdvanceTo(_clock.Now);
+        store.Directory.TouchAll(hashes, seed: (ulong)reads);
+    }
+}

@@ -1,3 +1,0 @@
-namespace Cluster.Shards.Host;
-
-internal delegate void EffectObserver(in Effect effect);

@@ -1,0 +1,3 @@
+namespace Cluster.Shards.Replica;
+
+internal delegate void EffectObserver(in Effect effect);

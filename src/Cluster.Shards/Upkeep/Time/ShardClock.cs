@@ -1,0 +1,74 @@
+using Cluster.Actors.Time;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Upkeep.Expiry;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Upkeep.Time;
+
+/// <summary>
+/// Keeps the shard's timestamps on the time of day, by clock records (docs/design/time.md). Expiry does not wait for them: it counts in
+/// cluster time. If a clock record is lost with its leader, the next leader writes it again.
+/// </summary>
+internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClocks? clocks, ExpiryRepair repair)
+{
+    private const long RetryMicros = 1_000_000;
+
+    public HybridClock Hybrid => hybrid;
+
+    public long DueAt { get; private set; } = long.MaxValue;
+
+    /// <summary>A node that does not know cluster time yet shows the keys as of its last record.</summary>
+    public long ReadTime => clocks is { IsAgreed: false } ? Math.Min(LogTime(store), hybrid.Now) : hybrid.Now;
+
+    /// <summary>Gives the node's clocks what a store knows about time. Call it before the core starts.</summary>
+    public static void Restore(ShardStore store, HybridClock hybrid, NodeClocks? clocks)
+    {
+        if (store.LastClock is { } record) clocks?.Restore(record, LogTime(store));
+        hybrid.ObserveBirth(store.Sessions.Committed.NewestBirth);
+    }
+
+    public void Tick(Leadership leadership, long now)
+    {
+        hybrid.ObserveBirth(store.Sessions.Committed.NewestBirth);
+        if (clocks is not { IsAgreed: true } || !leadership.CanAppend) return;
+        AppendIfDue(leadership.Term);
+        DueAt = repair.Continue(leadership.Term, now) || DueRecord() is not null ? now + RetryMicros : long.MaxValue;
+    }
+
+    /// <summary>Reports to the core whether this node's clock is wrong, and returns that. Null until the nodes agree on a time.</summary>
+    public bool? Judge(ReplicaCore core, long now)
+    {
+        if (clocks is not { IsAgreed: true }) return null;
+        bool isWrong = clocks.IsWrong;
+        core.TimeAgreed();
+        core.ClockJudged(isWrong, now);
+        return isWrong;
+    }
+
+    public Lsn? AppendIfDue(Term term)
+    {
+        if (clocks is null || DueRecord() is not { } record || !store.Log.HasRoom) return null;
+        if (clocks.RecordsAllowed) return store.AppendClock(term, hybrid.Next() - record.ExpiryOffset, record);
+        clocks.NeedRecords();
+        return null;
+    }
+
+    /// <summary>The cluster time of the newest record.</summary>
+    private static long LogTime(ShardStore store) => store.Log.LastTimestamp + store.ExpiryOffset;
+
+    private ClockRecord? DueRecord()
+    {
+        var leaps = hybrid.Leaps;
+        var last = store.LastClock ?? default;
+        long now = hybrid.Now;
+        bool isAhead = store.IsAheadOf(hybrid, now);
+        // What remains of a leap and its return is no reason to raise the feature level.
+        long negligible = clocks is { RecordsAllowed: true } ? 0 : hybrid.SkewMax;
+        bool hasLeapt = leaps.Epoch >= last.Epoch && Math.Abs(leaps.Sum + last.ExpiryOffset) > negligible;
+        if (!isAhead && !hasLeapt) return null;
+        var record = hasLeapt
+            ? last with { Epoch = leaps.Epoch, ExpiryOffset = -leaps.Sum, Leap = leaps.Sum + last.ExpiryOffset }
+            : last with { Leap = 0 };
+        return isAhead && store.LastClock is null ? record with { RepairThrough = store.LastLsn, FoundAt = now } : record;
+    }
+}

@@ -1,0 +1,105 @@
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Status;
+using Cluster.Storage.Time;
+
+namespace Cluster.Shards.Upkeep.Time;
+
+/// <summary>
+/// Proves to an archive, at intervals, that no older record will follow the last one of an idle shard. It publishes a
+/// <see cref="ShardRest"/> if the archive can store one, which wakes no replica. Otherwise it appends a time record.
+/// It also ends a segment by age, because only whole segments are archived permanently, and for a merge on a full disk or at rest.
+/// </summary>
+/// <remarks>
+/// Invariant: a rest is published only if its log is committed, and a majority was still in this term after its time was read. A later
+/// record is stamped after that reading, here or by a later leader. So a deposed leader's rest stops growing, whether or not it knows.
+/// </remarks>
+internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, ReplicaParking parking)
+{
+    /// <summary>A rest lags by twice the permitted skew. With more, a restore of a recent moment would give up waiting for it.</summary>
+    private const long SkewMicrosMax = 2_000_000;
+
+    /// <summary>Bounds the number of small segments on a full disk.</summary>
+    private const long SpaceCheckMicros = 1_000_000;
+
+    private readonly ShardStore _store = context.Store;
+    private readonly long _intervalMicros = (long)context.Settings.TimeRecordInterval.TotalMicroseconds;
+    private Lsn _newest;
+    private long _newestSeenAt;
+    private long _checksSpaceAt;
+    private Lsn _lastAtCheck;
+
+    /// <summary>It waits for a majority to echo a message that is sent after that monotonic time.</summary>
+    private (ShardRest Claim, long At)? _unproven;
+
+    /// <summary>A replica needs a record now, whatever the interval.</summary>
+    public bool IsWanted { get; set; }
+
+    public long DueAt => Math.Min(RecordDueAt, SpaceDueAt);
+
+    /// <summary>Also for a follower.</summary>
+    public long SpaceDueAt => _store.Appender.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
+
+    private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
+
+    private bool MayRest => context.Cell.ArchivesRests && clock.SkewMax <= SkewMicrosMax;
+
+    /// <summary>A rest takes two steps: one reads its time, and the next finds the proof.</summary>
+    private long StepMicros => MayRest ? _intervalMicros / 2 : _intervalMicros;
+
+    /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
+    public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
+
+    /// <param name="mayAppend">Without it, an ended segment waits for the leader's next record. An idle one is asked for it.</param>
+    public void Tick(Term term, long now, bool mayAppend = true)
+    {
+        bool freesSpace = now >= _checksSpaceAt && _store.NeedsNewSegment;
+        bool isIdle = _store.LastLsn == _lastAtCheck;
+        if (now >= _checksSpaceAt) (_checksSpaceAt, _lastAtCheck) = (now + SpaceCheckMicros, _store.LastLsn);
+        if (freesSpace) _store.Log.EndSegment();
+        if (freesSpace && isIdle && context.Core.Leader is { } leader && leader != context.Self)
+            context.Send(leader, new ReleaseWanted(_store.LastLsn));
+        if (!mayAppend) return;
+        if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
+        (long dueAt, bool isWanted, IsWanted) = (RecordDueAt, IsWanted, false);
+        if (now < dueAt && !freesSpace) return;
+
+        // The last space on a disk is left for the records that free some.
+        bool hasRoom = _store.Log.Shortage is null;
+        bool endsSegment = freesSpace || HasSealInLastSegment() || (hasRoom && IsSegmentOld());
+        if (!isWanted && !endsSegment && MayRest)
+        {
+            Rest(term, now);
+            return;
+        }
+
+        if (!hasRoom && !endsSegment) return;
+        if (endsSegment) _store.Log.EndSegment();
+        (_newest, _newestSeenAt) = (_store.AppendTime(term, _store.Stamp(clock)), now);
+    }
+
+    private void Rest(Term term, long now)
+    {
+        _newestSeenAt = now;
+        if (_unproven is var (rest, at) && rest.Term == term && rest.Last == _store.LastLsn)
+        {
+            parking.TakeEchoes(now);
+            if (_store.CommitLsn < rest.Last || context.Core.LedAt(now) <= at) return;
+            if (rest.Through > _store.Log.LastTimestamp) context.Cell.Rest = rest;
+        }
+
+        // This clock and the next leader's may each be off by the skew. The monotonic clock is read last, in case of a pause.
+        long through = clock.Now - _store.ExpiryOffset - 2 * clock.SkewMax;
+        _unproven = (new ShardRest(term, _store.LastLsn, through), context.Clock.Now);
+    }
+
+    /// <summary>A retired shard stays until its seal is archived in a whole segment.</summary>
+    private bool HasSealInLastSegment() => context.Cell.SealedAt is > 0 and var seal && _store.Log.Segments[^1].First.Value <= seal;
+
+    private bool IsSegmentOld()
+    {
+        long ageMax = (long)context.Settings.SegmentAgeMax.TotalMicroseconds;
+        // The header holds a reading of the wall clock, which may have gone back since.
+        return ageMax > 0 && _store.Log.SegmentBegunAt is { } begun && Math.Abs(clock.MachineWall - begun) >= ageMax;
+    }
+}

@@ -1,7 +1,7 @@
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
-using Cluster.Node.Tests;
+using Cluster.TestSupport;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using Cluster.Buckets.Pages;
+using Cluster.Buckets.Tests.Support;
 using Cluster.Buckets.Trees;
 using Cluster.Storage.Platform;
 using Cluster.TestSupport;

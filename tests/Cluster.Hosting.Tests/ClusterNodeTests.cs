@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.Tests;
 using Xunit;
 using Xunit.Abstractions;
 

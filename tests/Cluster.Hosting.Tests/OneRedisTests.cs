@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Cluster.Node.Tests;
-using Cluster.Node.Tests.Processes;
+using Cluster.Node.Tests.Support;
 using StackExchange.Redis;
 using Xunit;
 

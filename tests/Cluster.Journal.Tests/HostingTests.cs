@@ -8,7 +8,7 @@ using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Persistence.Replicated.Client;
 using Akka.Remote.Hosting;
-using Cluster.Node.Tests;
+using Cluster.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence.Query;
 using Akka.Persistence.Replicated.Copy;
+using Cluster.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -50,7 +51,7 @@ public class SectionTests(SharedNode shared)
     [Fact]
     public async Task A_section_keeps_what_release_0_3_0_stored_in_the_common_journal_unless_it_is_separate()
     {
-        foreach (string command in File.ReadLines(Node.Tests.Repository.Path("tests", "fixtures", "journal-v1", "plugin.txt")))
+        foreach (string command in File.ReadLines(Repository.Path("tests", "fixtures", "journal-v1", "plugin.txt")))
             await shared.Node.CallAsync(command.Replace("golden", _name));
         await using var app = shared.Start(
             $"akka.persistence.replicated.name = {_name}\n{Section("red")}{Section("blue", "separate = on")}");

@@ -1,5 +1,5 @@
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Move;
+using Cluster.Scenarios.Import;
 using Cluster.Scenarios.Workloads;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,6 +1,6 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Move;
+using Cluster.Scenarios.Import;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,6 +1,6 @@
 using Cluster.Scenarios.Applications;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Move;
+using Cluster.Scenarios.Import;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Node.Tests;
+using Cluster.TestSupport;
 
 namespace Cluster.Sqlite.Client.Tests;
 

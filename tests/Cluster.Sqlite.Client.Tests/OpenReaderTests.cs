@@ -1,6 +1,5 @@
 using System.Data;
 using System.Data.Common;
-using Cluster.Node.Tests;
 using Cluster.TestSupport;
 using Microsoft.Data.Sqlite;
 using static SQLitePCL.raw;

@@ -1,7 +1,6 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics;
-using Cluster.Node.Tests;
 using Cluster.TestSupport;
 using Xunit.Abstractions;
 

@@ -5,6 +5,7 @@ using Cluster.Storage.Sessions;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests;

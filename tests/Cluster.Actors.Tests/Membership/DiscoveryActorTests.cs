@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.TestKit.Xunit2;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Tests.Support;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;

@@ -4,12 +4,10 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Cluster.Persistence;
+using Cluster.Persistence.Tests.Support;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Persistence;
-
-/// <summary>Named in tests/fixtures/plugin-json-v1.</summary>
-public sealed record Ordered(string Item, int Count, IActorRef? Customer = null);
 
 /// <summary>The plugins in an application's own ActorSystem, with Akka's default serializer.</summary>
 public sealed class ApplicationTests : IDisposable

@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Shards.Tests.Support;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Shards;

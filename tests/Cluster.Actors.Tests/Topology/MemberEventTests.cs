@@ -3,8 +3,8 @@ using Akka.Cluster;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Tests.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Tests.Support;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

@@ -1,3 +1,5 @@
+using Cluster.Commands.Tests.Support;
+
 namespace Cluster.Commands.Tests;
 
 /// <summary>C36. Keys below feature level 7 remove everything at once, and serve as the model.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Commands.Scripting;
+
 namespace Cluster.Commands.Tests;
 
 public sealed class FunctionTests
@@ -68,7 +70,7 @@ public sealed class FunctionTests
         dump.Add("FUNCTION"u8);
         dump.Add("DUMP"u8);
         var reply = new ReplyBuffer(_keys.Keyspace);
-        CommandCall.Run(Scripting.ScriptCommands.Function, dump.Arguments, _keys.Keyspace, 2, reply);
+        CommandCall.Run(ScriptCommands.Function, dump.Arguments, _keys.Keyspace, 2, reply);
         string payload = TestKeys.Text(reply.Span[(reply.Span.IndexOf((byte)'\n') + 1)..^2]);
 
         var other = new TestKeys();

@@ -1,5 +1,6 @@
 using Cluster.Node.Configuration;
 using Cluster.Node.Local;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Local;

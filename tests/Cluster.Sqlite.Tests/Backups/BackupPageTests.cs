@@ -1,5 +1,6 @@
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
+using Cluster.Sqlite.Tests.Formats;
 using Cluster.Storage.Sqlite;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;

@@ -1,4 +1,5 @@
 using Cluster.Sqlite.Compaction;
+using Cluster.Sqlite.Tests.Formats;
 using Cluster.Storage.Sqlite;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;

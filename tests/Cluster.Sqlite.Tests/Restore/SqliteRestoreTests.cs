@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
+using Cluster.Sqlite.Tests.Formats;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive;
 using Xunit;

@@ -4,6 +4,7 @@ using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

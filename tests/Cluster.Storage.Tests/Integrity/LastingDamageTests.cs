@@ -1,9 +1,9 @@
+using Cluster.Archive.Tests.Support;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Archive.Upload;
 using Xunit;
 using static Cluster.Storage.Tests.Integrity.DamageTests;
 

@@ -1,5 +1,5 @@
 using Cluster.Storage.Log;
-using Cluster.Storage.Tests.Keys;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Log;

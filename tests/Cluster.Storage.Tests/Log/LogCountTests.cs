@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
-using Cluster.Storage.Tests.Keys;
 using Cluster.Storage.Tests.Keys.Hints;
+using Cluster.Storage.Tests.Support;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

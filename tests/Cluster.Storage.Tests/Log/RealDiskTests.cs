@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Log;

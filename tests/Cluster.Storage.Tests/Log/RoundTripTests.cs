@@ -1,4 +1,5 @@
 using Cluster.Storage.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Log;

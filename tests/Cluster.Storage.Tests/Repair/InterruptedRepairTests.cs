@@ -1,6 +1,5 @@
 using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.Repair;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

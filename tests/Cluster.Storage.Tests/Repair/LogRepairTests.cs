@@ -1,7 +1,7 @@
+using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -81,7 +81,7 @@ public sealed class LogRepairTests
     public void A_repair_rejects_a_folder_with_a_corrupt_manifest()
     {
         var bench = RepairBench.Keys(seed: 5);
-        using (var file = bench.Files.Open(bench.PathOf(ShardManifestFile.FileName), Files.FileOpening.Create))
+        using (var file = bench.Files.Open(bench.PathOf(ShardManifestFile.FileName), FileOpening.Create))
             file.Write(0, new byte[100]);
         var before = RepairBench.Content(bench);
         var found = LogVerifier.Verify(bench.Files, LogBench.Folder);

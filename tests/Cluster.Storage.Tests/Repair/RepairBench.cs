@@ -1,6 +1,6 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Repair;
 

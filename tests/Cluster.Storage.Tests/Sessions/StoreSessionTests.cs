@@ -4,10 +4,10 @@ using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;
-using Cluster.Storage.Tests.Log;
 using Cluster.Storage.Tests.Snapshots;
 using Cluster.Storage.Time;
 using Cluster.TestSupport;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Sessions;

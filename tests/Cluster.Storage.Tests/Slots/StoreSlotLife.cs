@@ -1,7 +1,6 @@
 using Cluster.Storage.Slots;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

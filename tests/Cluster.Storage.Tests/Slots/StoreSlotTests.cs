@@ -2,6 +2,7 @@ using Cluster.Storage.Slots;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Snapshots;
 using Cluster.TestSupport;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Slots;
@@ -78,7 +79,7 @@ public sealed class StoreSlotTests
         bench.Close();
 
         // The file's checksum is valid, so only the table's checksum detects the damage.
-        var (files, folder) = (bench.Bench.Files, Log.LogBench.Folder);
+        var (files, folder) = (bench.Bench.Files, LogBench.Folder);
         var manifest = ShardManifestFile.Read(files, folder)!;
         var sections = manifest.Sections.Select(static section =>
         {

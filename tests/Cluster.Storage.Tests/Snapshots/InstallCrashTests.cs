@@ -1,6 +1,5 @@
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,6 +1,6 @@
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;

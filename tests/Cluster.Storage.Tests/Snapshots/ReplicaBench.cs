@@ -3,7 +3,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;

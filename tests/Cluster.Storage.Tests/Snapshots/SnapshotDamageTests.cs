@@ -2,8 +2,8 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;

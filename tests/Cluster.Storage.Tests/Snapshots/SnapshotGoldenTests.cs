@@ -1,7 +1,7 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;

@@ -1,7 +1,7 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.State;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.State;

@@ -1,9 +1,9 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
-using Cluster.Storage.Tests.Log;
-using Cluster.Storage.Keys;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.State;

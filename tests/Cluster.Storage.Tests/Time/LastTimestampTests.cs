@@ -1,5 +1,5 @@
-using Cluster.Storage.Tests.Keys;
 using Cluster.Storage.Tests.Keys.Merge;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Time;

@@ -1,6 +1,5 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Log;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -52,7 +52,7 @@ public sealed class HintTests
         bench.Close();
         using var next = bench.Restart();
         next.Bench.Files.Delete(next.Bench.PathOf(all[1]));
-        using (var orphan = next.Bench.Files.Open(next.Bench.PathOf("00000000000000ff-0000000000000fff.hint"), Files.FileOpening.Create))
+        using (var orphan = next.Bench.Files.Open(next.Bench.PathOf("00000000000000ff-0000000000000fff.hint"), FileOpening.Create))
             orphan.Write(0, new byte[500]);
         next.Open();
         Assert.Equal(all.Length - 1, next.HintFiles.Length);
@@ -146,7 +146,7 @@ public sealed class HintTests
             BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), 1);
             BinaryPrimitives.WriteUInt32LittleEndian(
                 bytes.AsSpan(4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(8, HintHeader.Bytes - 8)));
-            using var file = bench.Bench.Files.Open(path, Files.FileOpening.Replace);
+            using var file = bench.Bench.Files.Open(path, FileOpening.Replace);
             file.Write(0, bytes);
         }
     }
@@ -172,7 +172,7 @@ public sealed class HintTests
                 HintWriter.Checksum(0, bytes.AsSpan(HintHeader.Bytes + HintReader.BlockHeadBytes, length)));
             if (random.Next(3) == 0)
                 (header with { Entries = random.Next(), Blocks = random.Next(5), BlockBytes = random.NextInt64() }).Write(bytes);
-            using (var file = written.Bench.Files.Open(path, Files.FileOpening.Replace))
+            using (var file = written.Bench.Files.Open(path, FileOpening.Replace))
                 file.Write(0, bytes);
             using var reader = HintReader.TryOpen(written.Bench.Files, LogBench.Folder, known);
             while (reader?.TryNextBlock(out _) == true)

@@ -1,4 +1,3 @@
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Tests.Support;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Hints;

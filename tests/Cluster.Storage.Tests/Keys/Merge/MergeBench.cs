@@ -1,6 +1,6 @@
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Keys.Hints;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Keys.Merge;
 

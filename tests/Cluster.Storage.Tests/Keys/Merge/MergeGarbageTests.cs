@@ -1,7 +1,7 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Keys.Hints;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;

@@ -4,7 +4,6 @@ using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Keys.Hints;
-using Cluster.Storage.Tests.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Cluster.Storage.Tests.Keys.Hints;
-using Cluster.Storage.Tests.Log;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;

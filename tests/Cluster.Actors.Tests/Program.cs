@@ -1,4 +1,0 @@
-using Cluster.Actors.Tests.Persistence;
-
-// The entry point of the child process that tests kill.
-return args is ["persist", var folder] ? await PersistingProcess.Run(folder) : 1;

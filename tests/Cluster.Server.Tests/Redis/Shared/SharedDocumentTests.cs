@@ -1,0 +1,96 @@
+using Cluster.Actors.Topology;
+using Cluster.Server.Api.Access;
+using Cluster.Server.Http;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Tests.Support;
+using Cluster.Server.Users;
+using Cluster.TestSupport;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Cluster.Server.Tests.Redis.Shared;
+
+public sealed class SharedDocumentTests
+{
+    private static readonly Guid One = new(new string('1', 32)), Two = new(new string('2', 32));
+
+    private TopologyContent _content =
+        TopologyContent.Initial(One, 1, 1, [new(One, "a", "", "", "", ""), new(Two, "b", "", "", "", "")], FeatureLevels.PeerRequests);
+
+    private SharedDocument Document => SharedDocument.Read(_content.SharedConfig);
+
+    [Fact]
+    public void A_change_that_arrives_again_does_not_bring_back_a_deleted_user()
+    {
+        Send(One, Set(1, "app on >p"));
+        Send(Two, new() { Stamp = 1, Deleted = ["app", "app", "nobody"] });
+        Assert.Equal("", Send(One, Set(1, "app on >p")));
+        Assert.Empty(Document.Users);
+        Assert.Equal(1, Document.Receipts[Two].Deleted);
+    }
+
+    [Fact]
+    public void The_stored_form_is_that_of_the_golden_file_and_prints_no_hash()
+    {
+        Send(One, Set(1, "app on >p ~a* +get bucket:b"));
+        Send(Two, new() { Stamp = 2, Settings = { ["timeout"] = "9" }, Fallback = "user default off" });
+        byte[] golden = File.ReadAllBytes(Repository.Path("tests", "fixtures", "topology-v6", "topology-v6.bin"));
+        Assert.Equal(golden, _content.Encode());
+        Assert.Equal(_content.SharedConfig, TopologyContent.Decode(golden).SharedConfig);
+        Assert.DoesNotContain(UserRules.HashOf("p"u8), _content.ToString());
+    }
+
+    [Fact]
+    public void A_wrong_rule_or_a_full_document_changes_nothing()
+    {
+        Assert.Contains("'+nothing'", Send(One, Set(1, "app on +nothing")));
+        string pattern = new('x', 200 << 10);
+        Assert.Equal("", Send(One, Set(2, $"a ~{pattern}")) + Send(One, Set(3, $"b ~{pattern}")));
+        Assert.Contains("at most", Send(One, Set(4, $"c ~{pattern}")));
+        Assert.Equal(["a", "b"], Document.Users.Keys);
+    }
+
+    [Fact]
+    public async Task The_cluster_overrides_own_users_and_protects_an_open_default()
+    {
+        await using var node = new OneNode();
+        var access = node.Services.Access;
+        access.Set("app", ["on", ">own"]);
+        access.Set("local", ["on", ">own"]);
+        Send(One, Set(1, "app on >shared") with { Fallback = "user default off" });
+        new SharedCopy(node.Services, NullLogger.Instance).AdoptUsers(_content.SharedConfig!);
+        access.RecheckSignIns();
+        Assert.StartsWith("-NOAUTH", await node.CallAsync("GET k"));
+        Assert.StartsWith("-WRONGPASS", await node.CallAsync("AUTH app own"));
+        Assert.Equal("+OK", await node.CallAsync("AUTH local own"));
+        Assert.Equal(["app"], access.Overridden);
+        access.Replace(new Dictionary<string, UserRules> { ["default"] = UserEditor.Parse("user default on >own")! });
+        Assert.NotNull(access.Authenticate("default"u8, "own"u8));
+        Assert.NotNull(access.Authenticate("app"u8, "shared"u8));
+    }
+
+    [Fact]
+    public async Task What_a_client_set_up_on_an_open_node_ends_when_that_joins()
+    {
+        await using var node = new OneNode();
+        node.Services.Backend = null;
+        Assert.Equal("+OK", await node.CallAsync("ACL SETUSER early on >p ~* +@all"));
+        Assert.Equal("+OK", await node.CallAsync("MONITOR"));
+        Send(One, Set(1, "default off"));
+        await using var joined =
+            new SharedConfigService(node.Services, new PeerClient(new()), _content.SharedConfig, isWanted: false, NullLogger.Instance);
+        await node.Admin.Ended;
+        Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p"));
+    }
+
+    private static SharedChange Set(long stamp, string words) =>
+        new() { Stamp = stamp, User = UserChange.Of(new AccessControl([]), words.Split(' ')[0], words.Split(' ')[1..]) };
+
+    private string Send(Guid sender, SharedChange change)
+    {
+        var (error, changed) = SharedDocument.Edit(_content, sender, SharedDocument.Encode(change));
+        _content = changed ?? _content;
+        return error;
+    }
+}

@@ -1,0 +1,85 @@
+using System.Diagnostics;
+using Cluster.Actors.Shards;
+using Cluster.Node.Resp;
+using Cluster.Server.Redis.Pipeline;
+using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches.Telemetry;
+using Xunit;
+
+namespace Cluster.Server.Tests.Redis;
+
+public sealed class WriteTraceTests : IDisposable
+{
+    private readonly CommandBatch _batch = CommandBatch.Rent();
+    private readonly TaskCompletionSource<Activity> _root = new();
+    private readonly ActivityListener _listener;
+
+    /// <summary>It declines the writes of tests that run beside it.</summary>
+    public WriteTraceTests()
+    {
+        _batch.Add(CommandKind.Set, "key"u8, "value"u8);
+        ActivitySource.AddActivityListener(_listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == WriteTrace.SourceName,
+            Sample = (ref span) =>
+                span.Tags!.Any(tag => tag.Value is "SAMPLED") ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            ActivityStopped = _root.SetResult,
+        });
+    }
+
+    [Fact]
+    public void The_context_survives_the_wire_and_is_left_out_for_older_nodes()
+    {
+        byte[] plain = Encode();
+        _batch.Trace = Begin(travels: false);
+        Assert.Equal(plain, Encode());
+
+        _batch.Trace = Begin(travels: true);
+        var copy = CommandBatch.Rent();
+        copy.ReadCommands(Encode());
+        byte[] sent = new byte[WriteTrace.ContextBytes], received = new byte[WriteTrace.ContextBytes];
+        _batch.Trace.WriteContext(sent);
+        copy.Trace!.WriteContext(received);
+        Assert.Equal(sent, received);
+        Assert.Equal("value"u8, copy.Value(0));
+        Assert.Throws<CommandFormatException>(() => CommandBatch.Rent().ReadCommands(Encode().AsSpan(0, 20)));
+    }
+
+    [Fact]
+    public async Task A_failure_shows_only_its_code_and_the_callers_activity_is_left_alone()
+    {
+        using var ambient = new Activity("application").Start();
+        _batch.SetError(0, "TRYAGAIN some text"u8);
+        Begin(travels: true).End(_batch);
+        Assert.Same(ambient, Activity.Current);
+
+        var root = await _root.Task;
+        Assert.Equal((ActivityStatusCode.Error, "TRYAGAIN", null), (root.Status, $"{root.GetTagItem("error.type")}", root.ParentId));
+    }
+
+    [Fact]
+    public void A_write_that_the_listener_declines_has_no_trace() => Assert.Null(WriteTrace.Begin("SET", 0, 1, Guid.Empty, travels: true));
+
+    [Fact]
+    public void A_write_that_is_not_sampled_allocates_nothing_while_a_listener_waits()
+    {
+        var services = new RespServices(Guid.Empty, "a", "1", Routing.Forward, new FixedTopology(), new()) { TraceOneIn = int.MaxValue };
+        var round = new ReplyRound(lane: null!);
+        round.Batch(round.NewBatch(0, readOnly: false, default)).Add(CommandKind.Set, "key"u8, "value"u8);
+        round.Statistics.SampleWrites(services);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        round.Statistics.SampleWrites(services);
+        Assert.Equal(before, GC.GetAllocatedBytesForCurrentThread());
+    }
+
+    public void Dispose() => _listener.Dispose();
+
+    private static WriteTrace Begin(bool travels) => WriteTrace.Begin("SAMPLED", 0, 1, Guid.NewGuid(), travels)!;
+
+    private byte[] Encode()
+    {
+        byte[] bytes = new byte[_batch.EncodedCommandsBytes];
+        _batch.WriteCommands(bytes);
+        return bytes;
+    }
+}

@@ -1,0 +1,41 @@
+using System.Text;
+using Cluster.Actors.Peers.Security;
+using Cluster.Node.Configuration;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
+using Cluster.Sqlite.Daemon.Configuration;
+using Cluster.TestSupport;
+using Xunit;
+
+namespace Cluster.Server.Tests.Settings;
+
+public sealed class TextFileTests
+{
+    [Theory]
+    [InlineData("\r", "us-ascii")]
+    [InlineData("\r", "utf-16")]
+    [InlineData("\r\n", "utf-8")]
+    [InlineData("\n", "utf-16BE")]
+    public void A_first_comment_hides_no_later_line(string lineEnd, string encoding)
+    {
+        using var folder = new TemporaryFolder();
+        var access = new AccessControl([]);
+        Assert.Null(new AclFile(Write("user default off", "user app on >p"), access).Load());
+        Assert.NotNull(access.Authenticate("app"u8, "p"u8));
+        Assert.Null(access.Authenticate("default"u8, "any"u8));
+
+        Assert.Equal(["one", "two"], SharedSecrets.WordsOf(File.ReadAllText(Write("one", "# old", "two"))));
+        Assert.Equal(2, ConfigLayer.FromFile(Write("a = 1", "b = 2")).Config.GetInt("b"));
+        Assert.Throws<SettingsException>(() => ConfigLayer.FromFile(Write("cluster.resp.password = \" \"")));
+
+        string yaml = Write("dbs:", "  - path: /data/$PID.db", "    replica:", "      path: /backup");
+        Assert.Equal($"/data/{Environment.ProcessId}.db", SqliteConfigReader.ReadFile(yaml, expandVariables: true).Databases[0].Path);
+
+        string Write(params string[] lines)
+        {
+            string path = Path.Combine(folder.Path, "file");
+            File.WriteAllText(path, string.Join(lineEnd, ["# a comment", .. lines, ""]), Encoding.GetEncoding(encoding));
+            return path;
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using Cluster.Actors.PageLogs;
+using Cluster.Actors.Shards;
+using Cluster.Actors.Topology;
+using Cluster.Node.SqliteCluster;
+using Cluster.Server.Sqlite;
+using Cluster.Sqlite.Capture;
+using Cluster.TestSupport;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Cluster.Server.Tests.Sqlite;
+
+/// <summary>One node's view of a database. Several share one real shard, and the test decides which of them leads.</summary>
+internal sealed class TestDatabase : IAsyncDisposable
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    /// <summary>Nothing happens by interval.</summary>
+    public static readonly SqliteClusterSettings OnRequest =
+        new(["app"], "", TimeSpan.FromHours(1), TimeSpan.FromHours(1), TimeSpan.Zero, TimeSpan.Zero, KeepSetAside: 2);
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly ShardCell _cell = new(0);
+
+    public TestDatabase(
+        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys,
+        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null)
+    {
+        var folder = new DatabaseFolder(Root, "app", OnRequest.KeepSetAside);
+        folder.ResetWork();
+        Database = new ClusterDatabase(
+            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance),
+            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty)
+            {
+                ReleaseTimeout = 2 * Patience,
+                TransactionTimeout = transactionTimeout ?? 2 * Patience,
+                VacancyTimeout = vacancyTimeout ?? 2 * Patience,
+            });
+    }
+
+    public ClusterDatabase Database { get; }
+
+    public string Root => Path.Combine(_folder.Path, "app");
+
+    public string[] SetAside => Directory.GetFiles(Path.Combine(Root, "set-aside"), "app.db", SearchOption.AllDirectories);
+
+    public static string? Run(string path, params string[] statements)
+    {
+        using var connection = SqliteConnection.Open(path, Patience);
+        return statements.Select(connection.Execute).ToList()[^1];
+    }
+
+    public async Task UntilAsync(Func<bool> condition)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        for (long start = Environment.TickCount64; !condition(); await timer.WaitForNextTickAsync())
+            Assert.True(Environment.TickCount64 - start < Patience.TotalMilliseconds, $"timed out; {Database.Problem}");
+    }
+
+    public void Lead() => _cell.State = ShardState.Leading;
+
+    /// <summary>Leads until it is the writer. It keeps the lease until another node leads.</summary>
+    public async Task<DatabaseWriter> TakeOverAsync()
+    {
+        Lead();
+        await UntilAsync(() => Database.Writer is not null);
+        _cell.State = ShardState.Replicating;
+        Assert.NotNull(await Database.Writer!.SyncAsync());
+        return Database.Writer;
+    }
+
+    public async Task<string?> QueryReplicaAsync(long? position, string sql)
+    {
+        await UntilAsync(() => Database.ReplicaPosition >= position!.Value);
+        return Run(Database.ReplicaPath, sql);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Database.DisposeAsync();
+        _folder.Dispose();
+    }
+}

@@ -1,0 +1,97 @@
+using Cluster.Actors.Shards;
+using Cluster.Shards.Tests.Support;
+using Xunit;
+
+namespace Cluster.Shards.Tests.Execution;
+
+/// <summary>The limits on the time that commands take on the actor, and on their memory.</summary>
+public sealed class CostlyCommandTests : PartTestKit
+{
+    public CostlyCommandTests() : base(new ShardSettings { ActorStepsMax = 10_000 }) => Lead();
+
+    [Fact]
+    public void A_pipeline_of_costly_commands_is_spread_over_turns()
+    {
+        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat("e", 1000)]));
+        Commit();
+        Parts.Scheduler.Execute(Calls(100, "lpos", "list", "absent"));
+        for (long before = 0; Parts.Scheduler.HasHeld || before == 0; Parts.Scheduler.ResumeHeld())
+        {
+            Assert.InRange(Parts.Scheduler.Commands - before, 1, 20);
+            before = Parts.Scheduler.Commands;
+            EndTurn();
+        }
+
+        Commit();
+        Assert.Equal([":1000", "$-1"], Replies);
+    }
+
+    [Fact]
+    public void A_short_command_that_writes_many_pages_spends_the_turn()
+    {
+        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
+        Assert.False(Parts.Scheduler.RunsAlone);
+        Assert.True(Parts.Scheduler.IsTurnSpent);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(200, 2)]
+    [InlineData(300, 4)]
+    public void A_run_of_commands_ends_before_it_has_too_many_arguments(int elements, int records)
+    {
+        var before = Store.LastLsn;
+        Parts.Scheduler.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
+        Assert.Equal(records, Store.LastLsn - before);
+    }
+
+    [Theory]
+    [InlineData("for i = 1, 50 do redis.call('del', 'k'); redis.call('setrange', 'k', 500000, 'x') end")]
+    [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, -1) end")]
+    public void A_script_that_copies_large_strings_leaves_the_actor(string script)
+    {
+        Parts.Scheduler.Execute(Calls(1, "eval", script, "0"));
+        Assert.True(Parts.Scheduler.RunsAlone);
+        FinishLongCommand();
+        Assert.Equal(["$-1"], Replies);
+    }
+
+    [Fact]
+    public void The_large_reply_of_a_long_command_is_deferred_while_the_reply_memory_is_full()
+    {
+        var batch = Calls(1, "eval", "return string.rep('x', 2000000)", "0");
+        batch.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
+        Node.Services.ReplyMemory.AccountFor(2_000_000)!.Add(1L << 30);
+        Parts.Scheduler.Execute(batch);
+        Assert.True(Parts.Scheduler.RunsAlone);
+        FinishLongCommand();
+        Assert.Equal(["deferred"], Replies);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public void A_command_that_multiplies_a_value_is_stopped_before_it_has_built_its_result()
+    {
+        Parts.Scheduler.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));
+        Commit();
+        var gets = Enumerable.Repeat<string[]>(["get", "#"], 5000).SelectMany(pair => pair);
+        Parts.Scheduler.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
+        FinishLongCommand();
+        Assert.Equal([":1", "ERR the command needs too much memory"], Replies);
+    }
+
+    private CommandBatch Calls(int count, params string[] command)
+    {
+        var batch = CommandBatch.Rent();
+        for (int i = 0; i < count; i++) TestClient.AddCall(batch, command);
+        (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
+        return batch;
+    }
+
+    private void FinishLongCommand()
+    {
+        Node.RunDiskWork();
+        EndTurn();
+        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Commit();
+    }
+}

@@ -1,0 +1,42 @@
+using Cluster.Actors.Shards;
+using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers;
+using Cluster.Shards.Tests.Support;
+using Cluster.Storage;
+using Xunit;
+
+namespace Cluster.Shards.Tests.Followers;
+
+public sealed class LargeValueReceiverTests : PartTestKit
+{
+    private static readonly SessionStamp Stamp = new(Second, 1);
+    private static readonly PullAnswer Answer = new() { Last = Lsn.First };
+
+    [Fact]
+    public void A_record_is_joined_over_several_turns_and_its_value_stays_until_it_is_appended()
+    {
+        byte[] value = new byte[5 << 20];
+        new Random(1).NextBytes(value);
+        Parts.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, value), Now);
+        Assert.Equal(Stamp, Node.LastSent<ArgumentsHeld>().Stamp);
+        Assert.True(TryJoin(value.Length));
+        Assert.Null(Parts.LargeValues.ContinueJoin(Now));
+        var joined = (PullAnswerMessage)Parts.LargeValues.ContinueJoin(Now)!.Message;
+        Assert.True(((PreparedBytes)joined.Bytes!).Record.Bytes.EndsWith(value));
+        joined.Release();
+        Parts.LargeValues.EndJoin();
+        Assert.True(TryJoin(value.Length));
+        Parts.LargeValues.Close();
+    }
+
+    [Fact]
+    public void A_reference_to_missing_or_shorter_arguments_is_not_joined()
+    {
+        Assert.False(TryJoin(100));
+        Parts.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, new byte[99]), Now);
+        Assert.False(TryJoin(100));
+    }
+
+    private bool TryJoin(int length) =>
+        Parts.LargeValues.TryBeginJoin(Second, Answer, new RecordByReference(new byte[64], Stamp, offset: 0, length));
+}

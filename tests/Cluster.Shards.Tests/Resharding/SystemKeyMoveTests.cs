@@ -1,0 +1,142 @@
+using System.Text;
+using Cluster.Commands.Import;
+using Cluster.Commands.Journals;
+using Cluster.Commands.Placement;
+using Cluster.Commands.Scripting;
+using Cluster.Server.Sqlite;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Resharding;
+using Cluster.Storage.Keys;
+using Cluster.TestSupport;
+using Xunit;
+
+namespace Cluster.Shards.Tests.Resharding;
+
+/// <summary>Shards 0 and 1 become 2, 3 and 4. The names b, c, d and a have the hash slots 3300, 7365, 11298 and 15495.</summary>
+public sealed class SystemKeyMoveTests : IChildWrites
+{
+    private readonly Dictionary<(int Child, string Key), byte[]> _stored = [];
+    private readonly SystemKeyMove _move;
+
+    public SystemKeyMoveTests() => _move = new(Map, this, copiesCode: true);
+
+    private static ShardMap Map => ShardMap.Initial(2).WithMoveTo([.. Enumerable.Range(0, 3).Select(shard => KeyRange.Initial(shard, 3))]);
+
+    [Theory, InlineData("fn/catalog"), InlineData("sc/state")]
+    public void The_one_copy_of_the_code_goes_from_the_first_parent_to_the_first_child(string key)
+    {
+        var move = new SystemKeyMove(Map, this, copiesCode: false);
+        foreach (int parent in Map.Parents) move.Change(parent, ScriptKeys.Of(key), [(byte)parent], isPut: true);
+        Assert.Equal([(2, 0)], _stored.Select(pair => (pair.Key.Child, (int)pair.Value[0])));
+    }
+
+    [Fact]
+    public void Page_logs_and_journals_follow_their_names()
+    {
+        _move.Change(0, PageLogFormat.HeadKey("sqlite/b"), [1], isPut: true);
+        _move.Change(0, PageLogFormat.PartKey("bucket/c", 0, 7, 0), [2], isPut: true);
+        _move.Change(1, JournalKeys.Of("j:{a}"u8, JournalKeys.Events, "b"u8, new ByteBuffer()), [3], isPut: true);
+        Assert.Equal([(2, 1), (3, 2), (4, 3)], _stored.Select(pair => (pair.Key.Child, (int)pair.Value[0])).Order());
+        _move.Change(0, PageLogFormat.HeadKey("sqlite/b"), [], isPut: false);
+        Assert.Equal(2, _stored.Count);
+    }
+
+    [Fact]
+    public void Each_child_gets_the_catalog_entries_of_its_logs_from_the_last_catalog_of_each_parent()
+    {
+        Catalog(0, "b", "c");
+        Catalog(1, "a", "z");
+        Catalog(1, "d", "k");
+        Catalog(0, "c");
+        Assert.Equal(["", "c k", "d"], Enumerable.Range(2, 3).Select(child =>
+            string.Join(' ', DatabaseCatalog.Parse(Stored(child, "sqlite-catalog")).Databases.Keys.Order())));
+        Assert.Equal("id-c", DatabaseCatalog.Parse(Stored(3, "sqlite-catalog")).IdOf("c"));
+
+        void Catalog(int parent, params string[] names)
+        {
+            string entries = string.Join(',', names.Select(name => $$"""
+                "{{name}}": {"id": "id-{{name}}", "isDeleted": false}
+                """));
+            Change(parent, "sqlite-catalog", $$"""{"version": 1, "revision": 9, "databases": { {{entries}} } }""");
+        }
+    }
+
+    [Fact]
+    public void Children_have_each_script_that_a_parent_has_under_numbers_without_a_gap()
+    {
+        var (random, held) = (new Random(1), new HashSet<(int Parent, string Hash)>());
+        for (int step = 0; step < Loops.Of(2000); step++)
+        {
+            var (parent, hash, isPut) = (random.Next(2), $"h{random.Next(30)}", random.Next(3) == 0);
+            _ = isPut ? held.Add((parent, hash)) : held.Remove((parent, hash));
+            Change(parent, "sc/source/" + hash, isPut ? "source of " + hash : null);
+            Change(parent, $"sc/order/{step}", hash);
+            Change(parent, "sc/state", "of the parent");
+            Assert.Equal(held.Select(script => script.Hash).Distinct().Order(), ScriptsOf(2 + step % 3).Order());
+        }
+    }
+
+    [Fact]
+    public void Scripts_far_beyond_the_limit_are_evicted()
+    {
+        for (int i = 0; i < 3 * StoredScripts.CountMax; i++) Change(i % 2, $"sc/source/{i}", "return");
+        Assert.Equal(2 * StoredScripts.CountMax, ScriptsOf(4).Count);
+    }
+
+    [Fact]
+    public void All_children_get_the_functions_of_the_first_parent()
+    {
+        Change(0, "fn/catalog", "first");
+        Change(1, "fn/catalog", "second");
+        Assert.All([2, 3, 4], child => Assert.Equal("first"u8.ToArray(), Stored(child, "fn/catalog")));
+    }
+
+    [Fact]
+    public void Children_get_the_functions_of_the_shard_that_orders_their_changes_also_if_its_number_is_not_the_lowest()
+    {
+        var split = ShardMap.Initial(2).WithMoveTo([KeyRange.Initial(0, 4), KeyRange.Initial(1, 4), KeyRange.Initial(1, 2)]).Finished;
+        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this, copiesCode: true);
+        foreach (int parent in split.Serving) move.Change(parent, ScriptKeys.Of("fn/catalog"), [(byte)parent], isPut: true);
+        Assert.Equal([2], Stored(4, "fn/catalog"));
+    }
+
+    [Theory]
+    [InlineData("new-kind", "unknown kind")]
+    [InlineData("sc/new-kind", "unknown kind")]
+    [InlineData("pl/sqlite/a/head", "belongs to another shard")]
+    [InlineData("sqlite-catalog", "cannot be read")]
+    [InlineData("import", "cluster import --finish")]
+    public void A_key_that_cannot_move_refuses_the_move(string key, string reason) =>
+        Assert.Contains(reason, Assert.Throws<MoveRefusedException>(() => Change(0, key, """{"version": 2, "databases": {}}""")).Message);
+
+    [Fact]
+    public void The_token_of_an_import_stays_behind()
+    {
+        _move.Change(0, ImportCommands.Token.Span, [1], isPut: true);
+        Assert.Empty(_stored);
+    }
+
+    void IChildWrites.Put(int child, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag) =>
+        _stored[(child, NameOf(key))] = value.ToArray();
+
+    void IChildWrites.Delete(int child, ReadOnlySpan<byte> key) => _stored.Remove((child, NameOf(key)));
+
+    private static string NameOf(ReadOnlySpan<byte> key) => Encoding.Latin1.GetString(key[SystemKeys.Prefix.Length..]);
+
+    private byte[]? Stored(int child, string key) => _stored.GetValueOrDefault((child, key));
+
+    private void Change(int parent, string key, string? value) =>
+        _move.Change(parent, ScriptKeys.Of(key), Encoding.UTF8.GetBytes(value ?? ""), isPut: value is not null);
+
+    /// <summary>In their order. It also checks the state, and that the child has no other key.</summary>
+    private List<string> ScriptsOf(int child)
+    {
+        if (Stored(child, "sc/state") is not { } state) return [];
+        int at = 0;
+        var (first, next, bytes) = ((int)Varint.Read(state, ref at), (int)Varint.Read(state, ref at), Varint.Read(state, ref at));
+        var hashes = Enumerable.Range(first, next - first).Select(n => Encoding.UTF8.GetString(Stored(child, $"sc/order/{n}")!)).ToList();
+        Assert.Equal(bytes, hashes.Sum(hash => Stored(child, "sc/source/" + hash)!.Length));
+        Assert.Equal(1 + 2 * hashes.Count, _stored.Keys.Count(key => key.Child == child));
+        return hashes;
+    }
+}

@@ -49,7 +49,9 @@ jobs:
         with:
           name: release
       - run: sha256sum --check SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Cluster ${GITHUB_REF_NAME#v}" ./*
+      - run: >
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Cluster ${GITHUB_REF_NAME#v}"
+          --prerelease=${{ contains(github.ref_name, '-') }} ./*
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

@@ -86,6 +86,6 @@ public class CommandLineTests
     {
         var output = new StringWriter();
         Assert.Equal(0, await ClusterProgram.RunAsync(["version"], output, TextWriter.Null));
-        Assert.Matches(@"^cluster \d+\.\d+\.\d+\nfeature levels \d+ to \d+\n$", output.ToString());
+        Assert.Matches(@"^cluster \d+\.\d+\.\d+(-preview)?\nfeature levels \d+ to \d+\n$", output.ToString());
     }
 }

@@ -18,6 +18,7 @@ namespace Cluster.Actors;
 /// <summary>
 /// The node's state outside its actors. It lasts as long as the process, while the ActorSystem may be replaced. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeContext
 {
     private volatile NodeShards? _shards;
@@ -136,6 +137,7 @@ public sealed class NodeContext
 }
 
 /// <summary>A node's open stores, queues and published states. Created once and reused by each ActorSystem.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class NodeShards : IDisposable
 {
     public abstract ShardDirectory Directory { get; }

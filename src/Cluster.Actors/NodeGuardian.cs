@@ -17,12 +17,14 @@ namespace Cluster.Actors;
 /// <summary>
 /// Asks the guardian to transfer all leaderships before the node stops. The reply is <see cref="LeadershipsTransferred"/>. Local.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransferAllLeaderships
 {
     public static readonly TransferAllLeaderships Instance = new();
 }
 
 /// <summary>Every leadership that could be transferred has been.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeadershipsTransferred
 {
     public static readonly LeadershipsTransferred Instance = new();
@@ -33,6 +35,7 @@ public sealed class LeadershipsTransferred
 /// shard actors and topology actor. A failed child is restarted and recovers from the disk and the network. A shard handles its own
 /// failures by fencing itself or stopping.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeGuardian : UntypedActor, IWithTimers
 {
     public const string Name = "node";

@@ -10,3 +10,7 @@ if (Array.Exists(args, argument => argument.StartsWith(SqlDatabase.SqlServer, St
 }
 
 return await StandardStreams.RunAsync(() => ClusterProgram.RunAsync(args, Console.Out, Console.Error));
+
+/// <summary>A source generator of ASP.NET Core made this class public in the releases.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public partial class Program;

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>When a write is answered (R10). Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommitPolicy : byte
 {
     /// <summary>What the node that evaluates the command has configured.</summary>

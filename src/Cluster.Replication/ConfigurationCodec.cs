@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>The bytes are not a configuration record of a known version.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigurationFormatException(string message) : Exception(message);
 
 /// <summary>
@@ -19,6 +20,7 @@ public sealed class ConfigurationFormatException(string message) : Exception(mes
 /// </code>
 /// The LSN is the record's own and not repeated. Version 2 is written only where version 1 cannot say it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ConfigurationCodec
 {
     private const int HeaderBytes = 8;

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>What the owner of a core has to do. The fields named with each kind are set, the others are default.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EffectKind : byte
 {
     None = 0,
@@ -90,6 +91,7 @@ public enum EffectKind : byte
 }
 
 /// <summary>Why a replica has stopped leading.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LeadershipLoss : byte
 {
     None = 0,
@@ -115,6 +117,7 @@ public enum LeadershipLoss : byte
     Removed = 7,
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ResyncCause : byte
 {
     None = 0,
@@ -130,6 +133,7 @@ public enum ResyncCause : byte
 }
 
 /// <summary>One piece of work for the owner of a core. It is large, so it is passed by reference.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct Effect
 {
     public EffectKind Kind;

@@ -5,6 +5,7 @@ namespace Cluster.Actors.Shards.Core;
 // message is sent (R1).
 
 /// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct Pull : IShardMessage
 {
     /// <summary>The reply repeats it. The upper 32 bits identify the replica's run, and the lower bits count its pulls.</summary>
@@ -49,6 +50,7 @@ public record struct Pull : IShardMessage
 }
 
 /// <summary>Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PullOutcome : byte
 {
     /// <summary>Records from After+1 to Last. With Last = After it is a heartbeat, a commit update or a part of a large record.</summary>
@@ -68,6 +70,7 @@ public enum PullOutcome : byte
 }
 
 /// <summary>The answer to one pull.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct PullAnswer
 {
     /// <summary>Of the pull that this answers.</summary>
@@ -139,6 +142,7 @@ public record struct PullAnswer
 }
 
 /// <summary>A replica has made records durable. Monotonic per term and incarnation; the highest counts.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct Ack : IShardMessage
 {
     public Term Term { get; set; }
@@ -156,6 +160,7 @@ public record struct Ack : IShardMessage
 }
 
 /// <summary>Requests a vote or a pre-vote.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct VoteRequest : IShardMessage
 {
     /// <summary>A pre-vote changes no state and does not increase the term.</summary>
@@ -179,6 +184,7 @@ public record struct VoteRequest : IShardMessage
     public Term TransferFrom { get; set; }
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct VoteReply : IShardMessage
 {
     public bool PreVote { get; set; }
@@ -200,12 +206,14 @@ public record struct VoteReply : IShardMessage
 /// <summary>
 /// Orders the target of a leadership transfer to start an election (R2). The sender has no lease for the rest of the term.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct TimeoutNow : IShardMessage
 {
     public Term Term { get; set; }
 }
 
 /// <summary>Sent by a leader to members that are not pulling: after its election, at each heartbeat and when it resigns.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record struct LeaderNotice : IShardMessage
 {
     public Term Term { get; set; }

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards.Core;
 /// before taking items. Otherwise the progress of an earlier configuration could release one.
 /// Costs O(log n) per item and O(policies × voters) per advance, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PolicyWaiters<T>
 {
     private sealed class Lane(WritePolicy policy)

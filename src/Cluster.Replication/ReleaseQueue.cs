@@ -8,6 +8,7 @@ namespace Cluster.Actors.Shards.Core;
 /// After each step of the core, call Advance, TryTakeImpossible, TicketTaken (if WantsTicket) and TryTakeReleased.
 /// Costs O(log n) per entry, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReleaseQueue<T>
 {
     private readonly record struct Entry(T Item, ReplyDependency Dependency);

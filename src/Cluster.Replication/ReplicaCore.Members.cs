@@ -4,6 +4,7 @@ namespace Cluster.Actors.Shards.Core;
 /// What a leader knows about another member in this term. Appended is the end of its log at its newest pull. EchoedAt is the send time of
 /// the newest message that it has echoed (µs), or 0. Snapshot is the LSN of the snapshot being sent to it, or none.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MemberView(Member Member, bool IsVoter, Lsn Durable, Lsn Applied, Lsn Appended, long EchoedAt, Lsn Snapshot);
 
 // The leader's view of its members, for the owner.

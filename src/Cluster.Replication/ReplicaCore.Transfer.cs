@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>The reason for a leadership transfer. It decides what follows a failure.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransferReason : byte
 {
     /// <summary>An operator or the placement wants another leader. On failure this one continues.</summary>
@@ -19,6 +20,7 @@ public enum TransferReason : byte
     ClockWrong = 4,
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransferVerdict : byte
 {
     Started = 0,

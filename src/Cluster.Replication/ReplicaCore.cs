@@ -17,6 +17,7 @@ namespace Cluster.Actors.Shards.Core;
 /// I10. A term has one leader. A replica that learns of a second one stops.
 /// <see cref="ReplicaState"/> and the flushed log survive a crash. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ReplicaCore
 {
     private readonly EffectQueue _effects = new();

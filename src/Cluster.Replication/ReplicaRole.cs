@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>What a replica is at the moment. Only <see cref="Leader"/> may append; a learner never campaigns.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicaRole : byte
 {
     Follower = 0,

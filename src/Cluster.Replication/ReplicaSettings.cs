@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>Times are monotonic µs. All replicas of a shard should have the same settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaSettings
 {
     /// <summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>What a replica is started with: what its log and the node file hold after recovery.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaStart
 {
     /// <summary>This node.</summary>

@@ -5,4 +5,5 @@ namespace Cluster.Actors.Shards.Core;
 /// A positive <see cref="Incarnation"/> was issued by a configuration record, and only then do votes and acks count (R9). 0 is a new
 /// replica. -k means that records acknowledged as incarnation k may be lost, so the replica needs a higher one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplicaState(Term Term, Guid? Vote, long Incarnation);

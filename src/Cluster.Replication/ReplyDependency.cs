@@ -5,6 +5,7 @@ namespace Cluster.Actors.Shards.Core;
 /// finally a confirmation of Leadership. A command that read data needs that data committed and the leadership confirmed. The commit of
 /// its own later record proves both.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Leadership, Lsn Level = default, WritePolicy Policy = default)
 {
     public static readonly ReplyDependency None;

@@ -9,6 +9,7 @@ namespace Cluster.Actors.Shards.Core;
 /// V3 The incarnation was never issued before, so no earlier acknowledgement or promise counts.
 /// The excluded nodes must be rejected by their recovery generation (ClusterLineage.L3). Otherwise there would be two leaders.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SoleVoter(ReplicaState State, Configuration Configuration)
 {
     /// <summary>The number of terms that the excluded voters may use before they learn of the recovery.</summary>

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Archive;
 /// <param name="IsExcluded">Another process archives under this node's id.</param>
 /// <param name="Shards">The shards that this node leads.</param>
 /// <param name="Failures">The current failures, one line each.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveReport(
     string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
 {
@@ -18,6 +19,7 @@ public sealed record ArchiveReport(
 }
 
 /// <summary>The archiving state that outlives an ActorSystem. The host creates and disposes it. Any thread may read it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
 {
     /// <summary>How long a graceful stop waits for the last upload.</summary>

@@ -13,6 +13,7 @@ namespace Cluster.Actors.Archive;
 /// Archives the shards that this node leads (/user/node/archiver). It passes them to the <see cref="NodeArchiver"/>, schedules its tasks,
 /// requests snapshots and logs stalls. It persists nothing: the next leader finds its position in the archive.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 {
     public const string Name = "archiver";

@@ -13,6 +13,7 @@ namespace Cluster.Actors.Dispatch;
 /// too long. So a long turn delays the others at most until the next frame or heartbeat.
 /// </para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BatchingExecutor : ExecutorService
 {
     /// <summary>The dispatcher that reference.conf puts on this executor. Nothing may block on it.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>The owner of a socket that an <see cref="EventLoop"/> polls.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPolledSocket
 {
     /// <summary>On the loop's thread, with flags of <see cref="Epoll"/>. It may only post work.</summary>

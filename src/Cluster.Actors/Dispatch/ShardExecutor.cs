@@ -8,6 +8,7 @@ namespace Cluster.Actors.Dispatch;
 /// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it. Disk threads and timers wake it on its home loop, because replies
 /// and frames follow. Work that is too large for a loop wakes it in the shards' pool.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardExecutor(string id) : ExecutorService(id)
 {
     public const string DispatcherId = "akka.actor.shard-dispatcher";

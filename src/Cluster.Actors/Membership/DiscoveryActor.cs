@@ -18,6 +18,7 @@ namespace Cluster.Actors.Membership;
 /// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
     /// <summary>Other builds address this actor by its path, so the name must not change.</summary>

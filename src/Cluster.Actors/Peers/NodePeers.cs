@@ -7,6 +7,7 @@ using Cluster.Shards.Replica.Parking;
 namespace Cluster.Actors.Peers;
 
 /// <summary>Connects the shards and links of one ActorSystem: shards send to nodes, and links deliver to shards. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPeers
 {
     private readonly ConcurrentDictionary<Guid, LinkPort> _links = new();

@@ -5,6 +5,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>Hands a frame's bytes to remoting and back without a copy; the link itself encodes and decodes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrameSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public const int SerializerId = 101;

@@ -10,6 +10,7 @@ namespace Cluster.Actors.Peers;
 /// The entry point for other nodes (/user/node/peers). It validates hellos and keeps one <see cref="PeerLink"/> per node of the topology.
 /// After a restart it reopens the links.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerGate : UntypedActor
 {
     public const string Name = "peers";

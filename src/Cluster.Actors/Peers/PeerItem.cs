@@ -10,6 +10,7 @@ using Cluster.Storage;
 namespace Cluster.Actors.Peers;
 
 /// <summary>What an item of a peer frame is. On the wire: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerItemKind : byte
 {
     Pull = 1,

@@ -28,6 +28,7 @@ namespace Cluster.Actors.Peers;
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerLink : UntypedActor, IWithTimers
 {
     /// <summary>The maximum number of open challenges. An attacker can evict the peer's, which only makes the peer retry.</summary>

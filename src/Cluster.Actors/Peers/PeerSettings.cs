@@ -5,6 +5,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Peers;
 
 /// <summary>This node's identity toward its peers, and the limits of a link.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerSettings
 {
     /// <summary>Only nodes of the same lineage link (ClusterLineage.L3).</summary>

@@ -9,6 +9,7 @@ using Cluster.Shards.Host;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Runs a <see cref="ShardHost"/> on Akka: it supplies the mailbox, the logger, the event stream and reply addresses.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardActor : UntypedActor
 {
     private readonly ShardHost _host;

@@ -11,6 +11,7 @@ namespace Cluster.Actors.Slots.Changes;
 /// node with a replica. Only one chunk is read ahead, so a slow consumer costs that chunk and the log its slot retains. Only a few
 /// consumers may hold a large chunk at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 {
     /// <summary>The chunk size. A larger record is returned whole.</summary>

@@ -14,6 +14,7 @@ namespace Cluster.Actors.Slots;
 /// slot, so a dead or slow manager can only retain too much.
 /// It starts its <see cref="SlotJournal"/> once there is something to read or store. Until then Akka.Persistence is not loaded.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
 {
     public const string Name = "slots";

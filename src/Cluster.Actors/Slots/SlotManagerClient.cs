@@ -5,6 +5,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Slots;
 
 /// <summary>Asks the slot manager of this node, whichever ActorSystem it is in. Any thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotManagerClient(NodeContext node)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);

@@ -6,6 +6,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The slot manager's events and snapshots as bytes (docs/formats/slot-manager.md).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>Stored with every payload.</summary>

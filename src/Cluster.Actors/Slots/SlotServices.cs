@@ -6,6 +6,7 @@ using Cluster.Shards.Topology.Reports;
 namespace Cluster.Actors.Slots;
 
 /// <summary>What the slot manager needs of its node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policies, Func<int, IActorRef?> ShardActor)
 {
     /// <summary>The newest one that the node knows.</summary>

@@ -29,6 +29,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// T3 A node publishes an administrative change before it replies OK to its client.
 /// A restart keeps only the published topology.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TopologyActor : UntypedActor, IWithTimers
 {
     public const string Name = "topology";

@@ -10,6 +10,7 @@ namespace Cluster.Actors.Wire;
 /// The wire name and type of every control message. Append only. A new field needs a default: older nodes ignore it, and their messages get
 /// the default.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ControlMessages
 {
     private static readonly (string Name, Type Type)[] Table =

@@ -15,6 +15,7 @@ namespace Cluster.Actors.Wire;
 /// With a shared secret, a message ends with an HMAC of its name and bytes, and its manifest ends with '+'. An unauthenticated message is
 /// not parsed: the receiver gets an <see cref="UnauthenticatedMessage"/> instead.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ControlSerializer : SerializerWithStringManifest
 {
     public const int SerializerId = 104;

@@ -12,6 +12,7 @@ namespace Cluster.Storage.Archive.Chain;
 /// I3 Adding objects never shortens a chain, unless they contradict each other, which is reported.
 /// I4 Objects and heads of different branches never meet. The result is that of the newest branch.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ChainBuilder
 {
     /// <param name="shard">-1 is the meta shard.</param>

@@ -9,6 +9,7 @@ namespace Cluster.Storage.Archive.Chain;
 /// <param name="Holes">Ascending.</param>
 /// <param name="Forks">Where two objects contradict each other.</param>
 /// <param name="Unreached">Objects that no chain reaches, because they precede the oldest snapshot or follow a hole.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardChains(
     int Shard,
     IReadOnlyList<ArchiveChain> Chains,

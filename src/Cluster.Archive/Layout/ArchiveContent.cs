@@ -4,6 +4,7 @@ using Cluster.Storage.Archive.Lz4;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>Encodes archive content (compress, then encrypt) and decodes it again.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveContent
 {
     private const int CopyBytes = 256 << 10;
@@ -33,6 +34,7 @@ public static class ArchiveContent
 }
 
 /// <summary>A decoded stream. Disposing it frees the decoders and leaves the source open.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DecodedContent : IDisposable
 {
     private readonly AgeReader? _age;

@@ -9,6 +9,7 @@ namespace Cluster.Storage.Archive.Layout;
 /// Known snapshot ends in the range are marked too. A snapshot lists only its final digest, so its chain continues where an object lists
 /// the same one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveMarks
 {
     /// <summary>Returns distinct, ascending LSNs from <paramref name="before"/> to <paramref name="last"/>.</summary>

@@ -4,6 +4,7 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>The kind of an object according to its name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ArchiveNameKind
 {
     /// <summary>Not an archive object.</summary>
@@ -27,6 +28,7 @@ public enum ArchiveNameKind
 /// Lower-case object names below the root <c>{prefix}/{cluster id}/{recovery generation}/</c> (docs/formats/archive.md). Each shard and
 /// term has its own folder, so a deposed leader cannot overwrite its successor's objects.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveNames
 {
     public const string SideSuffix = ".side";

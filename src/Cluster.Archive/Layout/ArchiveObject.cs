@@ -2,6 +2,7 @@ namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>How content is stored, as also shown by the name's suffixes. Compression precedes encryption.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ArchiveEncoding
 {
     Plain = 0,
@@ -10,6 +11,7 @@ public enum ArchiveEncoding
 }
 
 /// <summary>The values are part of the format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ArchiveObjectKind
 {
     /// <summary>A sealed segment file as it was on the disk of its uploader.</summary>
@@ -35,6 +37,7 @@ public enum ArchiveObjectKind
 ///   one without marks.
 /// A4 Its files are its own, except that a layered snapshot may list parts of earlier snapshots of its shard.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveObject
 {
     public required ArchiveObjectKind Kind { get; init; }
@@ -92,6 +95,7 @@ public sealed record ArchiveObject
 /// <param name="Name">Relative to the archive root.</param>
 /// <param name="Bytes">The stored size.</param>
 /// <param name="Sha256">The hash of the stored bytes, as 64 lower-case hexadecimal digits.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
 {
     /// <summary>The hash of the decoded bytes, by which a later snapshot finds this part. Null unless its snapshot is layered.</summary>
@@ -99,9 +103,11 @@ public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
 }
 
 /// <summary>A shard's rolling digest after a record; (0, 0) for the empty log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ArchiveMark(Lsn Lsn, ulong Digest);
 
 /// <summary>Records of one shard in an object.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveRange
 {
     public required int Shard { get; init; }

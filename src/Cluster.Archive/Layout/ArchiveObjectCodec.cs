@@ -5,6 +5,7 @@ using Cluster.Storage.Keys;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>Encodes, decodes and validates side objects and gaps (docs/formats/archive.md).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveObjectCodec
 {
     private const string Format = "cluster-archive-side";

@@ -2,6 +2,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Layout;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum UploadOutcome
 {
     Stored,
@@ -15,6 +16,7 @@ public enum UploadOutcome
 /// content, which is not part of the archive and which the next attempt finds. Never overwrites: if a name already holds different bytes,
 /// the upload fails.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveUpload
 {
     /// <param name="root">Ends with a slash.</param>

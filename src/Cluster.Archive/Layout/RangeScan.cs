@@ -6,12 +6,14 @@ using Cluster.Storage.Log.Segments;
 namespace Cluster.Storage.Archive.Layout;
 
 /// <summary>Receives every record of a scan, in order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void ArchivedRecordVisitor(in RecordView record);
 
 /// <summary>
 /// Reads a whole file in segment format and computes its side object metadata. Used both to create and to verify side objects. Validates
 /// checksums, LSNs, terms and digests. Trailing bytes are damage, because archived files have no padding.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RangeScan
 {
     /// <param name="plain">Positioned at the start of the file. Read exactly to the file's end.</param>

@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Layout;
 /// Writes encoded, committed records as a file in segment format, for a tail or a restore. The record bytes and hence the digests are
 /// preserved; batches, checksums and the segment id are new. Buffers one batch, which <see cref="Finish"/> writes. Blocks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RecordFileWriter : IDisposable
 {
     /// <summary>The size at which a batch is closed. Its last record may exceed it.</summary>

@@ -4,6 +4,7 @@ namespace Cluster.Storage.Archive.Layout;
 /// <param name="Lsn">The record.</param>
 /// <param name="Before">Timestamp of the record before it, µs.</param>
 /// <param name="After">Its own timestamp, µs.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TimeJump(Lsn Lsn, long Before, long After)
 {
     /// <summary>Twice the interval at which an idle shard proves that its archive is complete. Part of the format.</summary>

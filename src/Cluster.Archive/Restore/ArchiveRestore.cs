@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// parallel. Verifies every file hash, every record and the digest chain. Bypasses damaged objects if the archive has an alternative, and
 /// fails otherwise. An interrupted restore can be resumed (<see cref="RestoreFolder"/>).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveRestore
 {
     /// <exception cref="RestoreRefusedException">The target cannot be restored. The message gives the possible range.</exception>

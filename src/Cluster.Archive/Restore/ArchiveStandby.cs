@@ -7,6 +7,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Records">The number of new records in all shards.</param>
 /// <param name="Through">Every shard is complete up to this moment, µs; 0 if a shard has nothing.</param>
 /// <param name="Problems">Complete sentences that explain why a shard cannot advance.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems)
 {
     /// <summary>Every shard has all that was archived. Problems then name only damage that was bypassed.</summary>
@@ -19,6 +20,7 @@ public sealed record StandbyRound(long Records, long Through, IReadOnlyList<stri
 /// Invariant: the mark names shards that together have every key. It passes from a move's parents to its children once all of those are
 /// ready and durable, and never back. Only then are the parents deleted.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveStandby : IDisposable
 {
     private const string Request = "follow";

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>How a restore treats writes that, because of a wrong clock, may be before or after the target time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum IfUncertain
 {
     Refuse,

@@ -10,6 +10,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// Finds the recovery generation that a moment belongs to. A later one may reach back to the moment too, but without the writes that
 /// its unsafe recovery lost.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RestoreGeneration
 {
     private const long SkewMicros = 500_000;

@@ -5,6 +5,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Archive.Restore;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RestorePhase
 {
     /// <summary>Records are being restored.</summary>
@@ -21,6 +22,7 @@ public enum RestorePhase
 /// The file <c>restore.state</c>, which marks an unfinished restore (docs/formats/state-files.md). It is written first and removed last.
 /// While it exists no node starts on the folder, and the same restore can resume.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreMark
 {
     public const string FileName = "restore.state";
@@ -190,4 +192,5 @@ public sealed record RestoreMark
 }
 
 /// <summary>A data folder holds an unfinished restore. The message says what to do.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UnfinishedRestoreException(string message) : StorageException(message);

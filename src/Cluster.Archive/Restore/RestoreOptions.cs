@@ -8,6 +8,7 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>The destination of a restore.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public record RestoredFolderOptions
 {
     /// <summary>Missing, empty, or what an interrupted run of the same restore has left.</summary>
@@ -27,6 +28,7 @@ public record RestoredFolderOptions
     public Action<ShardStore, long, Action<ReadOnlySpan<byte>, ReadOnlySpan<KeyOperation>>>? PersistFields { get; init; }
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreOptions : RestoredFolderOptions
 {
     public required IObjectStore Store { get; init; }
@@ -74,6 +76,7 @@ public sealed record RestoreOptions : RestoredFolderOptions
 /// <param name="Shards">Each shard's last record and, if it was looked up, its time in µs.</param>
 /// <param name="Damage">Damaged objects that were bypassed.</param>
 /// <param name="StoredBytes">The stored size of the objects used.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreReport(
     RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
 {
@@ -81,6 +84,7 @@ public sealed record RestoreReport(
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RestoredShard(int Shard, Lsn Last)
 {
     /// <summary>The restored moment on the clock that stamped the last record, µs.</summary>

@@ -10,6 +10,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// Creates restore plans for one archive and remembers damage. An object found damaged during planning or restoring is excluded from all
 /// later plans. Any thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RestorePlanSession(
     IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {

@@ -13,6 +13,7 @@ namespace Cluster.Storage.Archive.Restore;
 ///   is not known to be complete, and the time is out of range.
 /// P4 A target time is true time (<see cref="ShardTimes"/>). If that leaves a choice of records, the plan reads all of them.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RestorePlanner
 {
     public static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target) => Plan(shards, target, periods: null);

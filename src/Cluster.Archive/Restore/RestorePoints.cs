@@ -11,6 +11,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Shards">Sorted by number, the meta shard first.</param>
 /// <param name="Snapshots">Sorted by time.</param>
 /// <param name="StoredBytes">The size of all objects.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestorePoints(
     ArchiveRoot Root, int? ShardCount, RestoreRange? Possible, IReadOnlyList<ShardChains> Shards, IReadOnlyList<ArchiveObject> Snapshots,
     long StoredBytes)

@@ -4,6 +4,7 @@ using Cluster.Storage.Archive.Layout;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>The user's restore target, before <see cref="RestorePlanSession"/> has looked up a record's time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreRequest
 {
     private RestoreRequest()

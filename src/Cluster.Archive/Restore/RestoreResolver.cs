@@ -10,6 +10,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// Reads records to answer what side objects cannot: the record at a time, the time of a record, and whether records of uncertain time
 /// change any key.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
     /// <summary>Adds each shard's last record and timestamp to the plan, or the problems caused by an uncertain time.</summary>

@@ -3,6 +3,7 @@ using Cluster.Storage.Archive.Chain;
 namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>What to restore to.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreTarget
 {
     private RestoreTarget()

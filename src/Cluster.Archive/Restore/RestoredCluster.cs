@@ -7,6 +7,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Node">Its first node.</param>
 /// <param name="ShardCount">The same as in the old cluster, because it determines which shard holds a key.</param>
 /// <param name="Settings">The old cluster's archived settings.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IReadOnlyDictionary<string, string> Settings)
 {
     /// <summary>Its map, in which each shard serves or is gone. Null if the old cluster never moved keys.</summary>
@@ -19,6 +20,7 @@ public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IR
 }
 
 /// <summary>Assigns restored shards to their new cluster. Implemented above Storage, which knows neither members nor topologies.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRestoredIdentity
 {
     /// <summary>

@@ -8,13 +8,16 @@ namespace Cluster.Storage.Archive.Restore;
 
 /// <summary>Receives a key of a restored shard. The spans are valid only during the call.</summary>
 /// <param name="timeToLive">The time remaining at the restore time, in µs; 0 if the key never expires.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void RestoredKeyVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timeToLive);
 
 /// <summary>Receives a collection. Its value means nothing without the store's pages.</summary>
 /// <param name="timeToLive">As for <see cref="RestoredKeyVisitor"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void RestoredCollectionVisitor(ShardStore store, ReadOnlySpan<byte> key, long timeToLive);
 
 /// <summary>Reads keys from a restored folder on which no node is running, so that they can be copied elsewhere.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RestoredKeys
 {
     private const int KeysPerRound = 1024;

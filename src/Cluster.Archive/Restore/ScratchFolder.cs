@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// A folder for decrypted data that only its owner can enter. Disposal deletes it. If the process is killed, a shell that waits on a
 /// pipe deletes it. Without that shell, the next scratch folder of the same user in the same place does.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScratchFolder : IDisposable
 {
     private const string Prefix = "cluster-restore-";

@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Retention;
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Oldest">The oldest snapshot to keep. Null if no snapshot qualifies, in which case nothing is deleted.</param>
 /// <param name="Snapshots">The number of snapshots to keep.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapshots);
 
 /// <summary>
@@ -25,6 +26,7 @@ public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapsh
 /// T8 A part stays while a remaining snapshot lists it, or may do so because its side object is unreadable.
 /// </summary>
 /// <param name="Deletions">Chain starts come first, so that an interruption leaves no hole (T5).</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
 {
     /// <summary>A tail this old is no longer managed by the process that uploaded it.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Archive.Retention;
 
 /// <summary>How far back an archive reaches.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RetentionPolicy
 {
     /// <summary>Every point within this period stays restorable: the newest older snapshot is kept, with everything after it.</summary>

@@ -10,6 +10,7 @@ namespace Cluster.Storage.Archive.Retention;
 /// interrupted uploads. Content whose side object exists but is corrupt or from a newer version is kept. One call at a time per archive;
 /// concurrent runs delete the same objects.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryPolicy retries)
 {
     private static readonly TimeSpan OrphanAge = TimeSpan.FromDays(1);

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>Archiver counters since the start of the process. Any thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveCounters
 {
     private long _tails;

@@ -11,6 +11,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// </summary>
 /// <param name="store">The local replica.</param>
 /// <param name="term">The term of this leadership. Each term has its own source.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveSource(ShardStore store, Term term)
 {
     /// <summary>The replication slot that retains log until it is archived in whole segments.</summary>

@@ -1,5 +1,6 @@
 namespace Cluster.Storage.Archive.Upload;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardArchiveState
 {
     /// <summary>The new leader is determining where the archive ends.</summary>
@@ -12,6 +13,7 @@ public enum ShardArchiveState
 }
 
 /// <summary>The archiving progress of a shard that this node leads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardArchiveStatus
 {
     public required int Shard { get; init; }

@@ -7,6 +7,7 @@ using Cluster.Storage.Archive.Verify;
 namespace Cluster.Storage.Archive.Upload;
 
 /// <summary>The options of a node's archiver. The intervals belong to the caller that schedules its rounds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiverOptions
 {
     /// <summary>Opens the store, which retries transient errors itself. Called until it succeeds.</summary>

@@ -4,4 +4,5 @@ namespace Cluster.Storage.Archive.Upload;
 /// <param name="Lsn">The last record; 0 for the empty prefix.</param>
 /// <param name="Digest">The shard's rolling digest after it.</param>
 /// <param name="Term">That record's term.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogPoint(Lsn Lsn, ulong Digest, Term Term);

@@ -14,6 +14,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// <see cref="StorageException"/> and should be retried later. The retry redoes the unfinished work and skips nothing. Meanwhile the status
 /// shows the lag.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeArchiver : IAsyncDisposable
 {
     private readonly ArchiverOptions _options;

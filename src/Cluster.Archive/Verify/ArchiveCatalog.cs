@@ -11,6 +11,7 @@ namespace Cluster.Storage.Archive.Verify;
 /// All metadata objects of an archive, read once and checked against the listing. Reads no content. Every inconsistency becomes a finding,
 /// and the affected object is excluded from the chains, so any resulting loss shows as a hole.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveCatalog
 {
     private const int ReadsAtOnce = 16;

@@ -4,6 +4,7 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Verify;
 
 /// <summary>Finds the archives under a prefix. Each cluster and recovery generation has its own folder.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveRoots
 {
     private const int ClusterDigits = 32;

@@ -7,6 +7,7 @@ using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Verify;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveVerifyOptions
 {
     public RetryPolicy Retries { get; init; } = new();
@@ -32,6 +33,7 @@ public sealed record ArchiveVerifyOptions
 /// <param name="Objects">The number of objects checked.</param>
 /// <param name="Bytes">The stored bytes read.</param>
 /// <param name="HashesOnly">The number of objects that were not decoded.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveVerification(
     IReadOnlyList<ArchiveFinding> Findings, IReadOnlyList<ShardChains> Shards, int Objects, long Bytes, int HashesOnly)
 {
@@ -43,6 +45,7 @@ public sealed record ArchiveVerification(
 /// Verifies an archive without changing it: every file hash, the digest chain, and all content that can be decoded. Anything that it does
 /// not report can be restored. The archive may be in use.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ArchiveVerifier
 {
     private const int ListingsMax = 5;

@@ -6,6 +6,7 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Storage.Archive.Verify;
 
 /// <summary>Reads and verifies one shard's records from a stored object, in constant memory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RangeReader
 {
     /// <param name="value">A segment or a tail.</param>

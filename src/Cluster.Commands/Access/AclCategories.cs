@@ -2,6 +2,7 @@ namespace Cluster.Commands;
 
 /// <summary>The ACL categories of Redis, in its order. In lower case their names are those of the rules.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AclCategory
 {
     None = 0,
@@ -29,6 +30,7 @@ public enum AclCategory
 }
 
 /// <summary>Derives the categories of a command from its group and its traits.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AclCategories
 {
     public static readonly (AclCategory Category, string Name)[] All =

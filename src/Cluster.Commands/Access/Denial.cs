@@ -1,6 +1,7 @@
 namespace Cluster.Commands;
 
 /// <summary>In rising order of how far the check came.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DenialReason
 {
     Command,
@@ -15,6 +16,7 @@ public enum DenialReason
 /// <summary>Why a user may not run a command.</summary>
 /// <param name="Command">The subcommand, if there is one.</param>
 /// <param name="Argument">The index of the database (0 for the selected one), the key, the channel or the option of SORT.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Denial(DenialReason Reason, CommandInfo Command, int Argument)
 {
     /// <summary>The text without an error code.</summary>

@@ -5,6 +5,7 @@ namespace Cluster.Commands;
 
 /// <summary>What a command does with a key: the flags of Redis's key specifications.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum KeyUse
 {
     None = 0,
@@ -24,6 +25,7 @@ public enum KeyUse
 }
 
 /// <summary>A command that is not listed here needs the permission to read its keys, and to write them if it is a write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyUses
 {
     private const KeyUse Reads = ReadOnly | KeyUse.Access;

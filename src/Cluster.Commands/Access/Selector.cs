@@ -7,6 +7,7 @@ namespace Cluster.Commands;
 /// Commands, key patterns and channel patterns that are allowed together. Rules hold one character per byte (Latin-1). A selector does not
 /// change once it is part of <see cref="Permissions"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Selector
 {
     public const string SyntaxError = "Syntax error";

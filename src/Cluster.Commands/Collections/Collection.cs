@@ -8,6 +8,7 @@ namespace Cluster.Commands;
 /// needs. The key's value is its head (docs/formats/collection.md). Small parts lie in the head, and larger ones in pages.
 /// Spans that it returns are valid until it is changed. Copy them before you pass them to a change of the same collection.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Collection
 {
     public const int TreesMax = 5;

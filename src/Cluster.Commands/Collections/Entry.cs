@@ -7,6 +7,7 @@ namespace Cluster.Commands;
 /// <summary>
 /// A key and its value in a page. A large value has a page of its own, so that a change of its neighbours does not write it again.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Entry
 {
     internal const int InlineValueBytesMax = 200;

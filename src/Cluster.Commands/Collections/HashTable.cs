@@ -12,6 +12,7 @@ namespace Cluster.Commands;
 /// page per bucket, so a change writes one bucket and growth never rewrites the table. Its hash has a secret seed.
 /// It shows no field that <see cref="FieldExpiries"/> hides, and no member that is in the <see cref="Trash"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HashTable
 {
     private const int InlineBytesMax = 1024;

@@ -9,6 +9,7 @@ namespace Cluster.Commands;
 /// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list.
 /// A tree of one leaf lies in the head. Small leaves are merged; a branch stays until it is empty.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Tree
 {
     private const int LeafBytesMax = 500;

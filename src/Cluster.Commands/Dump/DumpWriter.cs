@@ -5,9 +5,11 @@ using Cluster.Commands.Streams;
 namespace Cluster.Commands;
 
 /// <summary>Receives a payload, which is valid only during the call.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void DumpPartHandler(ReadOnlySpan<byte> payload);
 
 /// <summary>Writes a stored key as a payload of DUMP.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DumpWriter
 {
     /// <summary>The cursor of a hash table is that of a scan, and in these low bits a place within the bucket.</summary>

@@ -6,6 +6,7 @@ namespace Cluster.Commands;
 /// One execution of a <see cref="DataCommand"/>: its arguments, the keys and the reply. A method whose name begins with Try writes the
 /// error reply when it returns false.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct CommandCall
 {
     public readonly CommandArguments Arguments;

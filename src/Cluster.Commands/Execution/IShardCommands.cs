@@ -1,6 +1,7 @@
 namespace Cluster.Commands;
 
 /// <summary>Runs the commands that a script calls, as part of that script's record.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IShardCommands
 {
     /// <summary>Whether the script's user may run the command. <see cref="Run"/> checks that by itself.</summary>

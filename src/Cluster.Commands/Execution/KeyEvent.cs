@@ -2,6 +2,7 @@ namespace Cluster.Commands;
 
 /// <summary>The classes of keyspace notifications.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum KeyEvent
 {
     None = 0,

@@ -14,6 +14,7 @@ public enum KeyType : byte
 }
 
 /// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyTags
 {
     /// <summary>A hash in which fields expire. It always has pages.</summary>
@@ -52,6 +53,7 @@ public static class KeyTags
 /// <param name="Length">The bytes of a small string, or of a head. See <see cref="Keyspace.Measure"/>.</param>
 /// <param name="ExpiresAt">µs of cluster time; 0 for never.</param>
 /// <param name="Version">Differs from that of every other value in the store, with its pages. 0 for a value that is only staged.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt, long Version = 0)
 {
     public KeyType Type => KeyTags.TypeOf(Tag);

@@ -11,6 +11,7 @@ namespace Cluster.Commands;
 /// command ends. It is reused from command to command, by one thread at a time.
 /// Invariant: every page belongs to the head of exactly one key, or to a garbage marker.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Keyspace
 {
     /// <summary>A step is about 100 ns of work.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Commands;
 
 /// <summary>The RESP bytes of a data command's reply. Their size is limited, and their growth counts as work.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplyBuffer(Keyspace keys) : ByteBuffer
 {
     /// <summary>Holds the largest value, and fits in one message between nodes together with the earlier replies of its batch.</summary>

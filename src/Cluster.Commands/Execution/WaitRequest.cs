@@ -1,6 +1,7 @@
 namespace Cluster.Commands;
 
 /// <summary>How the waiters for one key depend on each other. Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WaitKind : byte
 {
     /// <summary>Each takes elements. Any key of the type has one.</summary>
@@ -18,9 +19,11 @@ public enum WaitKind : byte
 
 /// <summary>What a blocking command waits for. Keys and group are given as indexes of its arguments.</summary>
 /// <param name="Count">The most elements that it takes from one key.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1);
 
 /// <summary>The order of the clients that wait at a shard's leader.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IWaitOrder
 {
     /// <summary>False if the running command has to leave the key's elements to earlier waiters.</summary>
@@ -32,6 +35,7 @@ public interface IWaitOrder
 }
 
 /// <summary>Collects what a handler says through <see cref="BlockingCalls"/>. Reusable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WaitRequest
 {
     /// <summary>Null: the command need not let other waiters go first.</summary>

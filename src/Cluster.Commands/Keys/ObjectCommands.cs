@@ -5,6 +5,7 @@ using static Cluster.Commands.CommandTraits;
 namespace Cluster.Commands;
 
 /// <summary>OBJECT and MEMORY USAGE: how a key is stored, in the terms of Redis.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ObjectCommands
 {
     /// <summary>As `maxmemory` counts a key, apart from its name and value.</summary>

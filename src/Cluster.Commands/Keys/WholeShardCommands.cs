@@ -9,6 +9,7 @@ namespace Cluster.Commands;
 /// The commands on all keys, as transactions and scripts run them. These see one shard, so it must have the whole database.
 /// Outside them a connection sends such a command to every shard of the database.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class WholeShardCommands
 {
     private const int KeysPerStep = 256;

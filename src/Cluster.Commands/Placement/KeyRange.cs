@@ -8,6 +8,7 @@ namespace Cluster.Commands;
 /// <param name="Spread">
 /// A bit for each database of which it has the hash slots from <paramref name="First"/> to <paramref name="Last"/>.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, int Last)
 {
     internal const ushort AllDatabases = ushort.MaxValue;

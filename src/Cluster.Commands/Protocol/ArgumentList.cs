@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 namespace Cluster.Commands;
 
 /// <summary>Builds the arguments of a command that no client has sent as such, like one that a script calls. Reusable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArgumentList
 {
     private readonly ByteBuffer _bytes = new();

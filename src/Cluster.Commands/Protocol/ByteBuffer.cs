@@ -4,6 +4,7 @@ using Cluster.Storage.Memory;
 namespace Cluster.Commands;
 
 /// <summary>Growing bytes that can be edited in the middle. It is meant to be reused, so that a command allocates nothing.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class ByteBuffer : IBufferWriter<byte>
 {
     /// <summary>An idle buffer keeps at most this much.</summary>

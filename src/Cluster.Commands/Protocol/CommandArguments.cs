@@ -1,9 +1,11 @@
 namespace Cluster.Commands;
 
 /// <summary>The place of one argument among a command's bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ArgumentRange(int Start, int Length);
 
 /// <summary>One parsed command. Argument 0 is its name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpan<ArgumentRange> ranges)
 {
     private readonly ReadOnlySpan<byte> _data = data;

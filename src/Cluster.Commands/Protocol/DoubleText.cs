@@ -5,6 +5,7 @@ using System.Text;
 namespace Cluster.Commands;
 
 /// <summary>Floating-point numbers as Redis reads and writes them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DoubleText
 {
     /// <summary>Longest text that <see cref="Format"/> writes, in bytes.</summary>

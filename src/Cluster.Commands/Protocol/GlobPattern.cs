@@ -7,6 +7,7 @@ namespace Cluster.Commands;
 /// Stars divide a pattern into parts. The first and the last part are compared in place; each other one is searched for once.
 /// Time is linear in pattern plus text, except for a part between two stars that has `?` or a class: that costs up to part times text.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GlobPattern
 {
     public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)

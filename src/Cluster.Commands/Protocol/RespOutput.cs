@@ -6,6 +6,7 @@ using System.Text;
 namespace Cluster.Commands;
 
 /// <summary>Writes RESP2 or RESP3 replies. Output is buffered until <see cref="Flush"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct RespOutput
 {
     private readonly IBufferWriter<byte> _to;

@@ -5,6 +5,7 @@ namespace Cluster.Commands;
 /// <summary>
 /// Parses 64-bit integers in Redis's canonical form (no spaces, '+', leading zeros or '-0'), so that values round-trip exactly.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StrictInteger
 {
     /// <summary>Longest text of one, in bytes.</summary>

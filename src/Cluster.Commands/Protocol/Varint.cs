@@ -6,6 +6,7 @@ using System.Runtime.Intrinsics.X86;
 namespace Cluster.Commands;
 
 /// <summary>Unsigned numbers in 7 bits per byte, lowest first. Bit 7 is set in all bytes but the last.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Varint
 {
     public static void AppendVarint(this ByteBuffer to, long value)

@@ -5,6 +5,7 @@ using static Cluster.Commands.CommandTraits;
 namespace Cluster.Commands.Scripting;
 
 /// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/redis/scripts.md).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ScriptCommands
 {
     private const string Arguments = "numkeys [key ...] [arg ...]";

@@ -3,6 +3,7 @@ using Cluster.Storage.Memory;
 
 namespace Cluster.Commands.Scripting;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ScriptKind
 {
     None,
@@ -11,12 +12,14 @@ public enum ScriptKind
 }
 
 /// <summary>A line that a script has written with redis.log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ScriptLogLine(bool IsWarning, string Text);
 
 /// <summary>
 /// What one replica keeps for scripts between commands. Its actor and its worker share it, so a script that moves to the worker is not
 /// compiled again. A worker that the shard has given up may still hold the engine; the actor then gets a new one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScriptHost
 {
     /// <summary>Further lines are dropped until the shard has taken these.</summary>

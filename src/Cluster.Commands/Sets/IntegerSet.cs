@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 namespace Cluster.Commands;
 
 /// <summary>Redis keeps a small set of integers in ascending order, and applications rely on it. Here it is sorted when read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class IntegerSet
 {
     private const int CountMax = 512;

@@ -7,6 +7,7 @@ namespace Cluster.Commands;
 /// An open sorted set. The table of its collection maps each member to its score. The tree has a key per member: the score in bytes that
 /// sort like the numbers, and then the member. Invariant: both show the same elements. A score of -0 reads as 0.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct SortedSet(Keyspace keys, Collection collection)
 {
     private const int ScoreBytes = sizeof(double);

@@ -5,6 +5,7 @@ using System.Text;
 namespace Cluster.Commands;
 
 /// <summary>Finds commands by name, in any case, without allocating. It compares eight letters of a name in one step.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandIndex<T> where T : CommandInfo
 {
     private const int NameBytesMax = 32;

@@ -2,6 +2,7 @@ namespace Cluster.Commands;
 
 /// <summary>The static properties of a command. COMMAND shows those that Redis has too.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandTraits
 {
     None = 0,
@@ -69,6 +70,7 @@ public enum CommandTraits
 }
 
 /// <summary>The section of the command reference that lists a command. Most are also ACL categories.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandGroup
 {
     Connection,

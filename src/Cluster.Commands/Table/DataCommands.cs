@@ -15,6 +15,7 @@ using Cluster.Commands.Streams;
 namespace Cluster.Commands;
 
 /// <summary>The data commands of all groups. Each group lists its commands beside their handlers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DataCommands
 {
     public static readonly DataCommand[] All =

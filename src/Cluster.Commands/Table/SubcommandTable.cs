@@ -5,6 +5,7 @@ using static Cluster.Commands.CommandTraits;
 namespace Cluster.Commands;
 
 /// <summary>Named like `client|list`. Its arity counts both words. The handler of its command carries it out.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Subcommand(string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary)
     : CommandInfo(name, arity, traits, keys, syntax, summary)
 {
@@ -12,6 +13,7 @@ public sealed class Subcommand(string name, int arity, CommandTraits traits, Key
 }
 
 /// <summary>The part of the command table that lists subcommands. Each has its own arity, keys and ACL categories.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SubcommandTable
 {
     private const string Flush = "[ASYNC | SYNC]";

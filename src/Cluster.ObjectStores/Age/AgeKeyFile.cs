@@ -3,6 +3,7 @@ namespace Cluster.Storage.Archive.Age;
 /// <summary>
 /// Parses key files in the format of <c>age-keygen</c>: one key per line. Blank lines and lines that start with # are ignored.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AgeKeyFile
 {
     /// <summary>Requires at least one identity. An error gives the line number, never the line's content.</summary>

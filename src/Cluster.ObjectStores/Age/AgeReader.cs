@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Age;
 /// Decrypts an age file and returns only authenticated data. Throws unless the source ends exactly with the last chunk. Buffers two chunks.
 /// Blocks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AgeReader : ForwardStream
 {
     private readonly Stream _source;

@@ -5,6 +5,7 @@ using Cluster.ObjectStores.Age;
 namespace Cluster.Storage.Archive.Age;
 
 /// <summary>A public key for encryption, written as <c>age1…</c>, or <c>age1pq1…</c> if it is post-quantum. It cannot decrypt.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AgeRecipient : IEquatable<AgeRecipient>
 {
     private const string Prefix = "age", HybridPrefix = "age1pq";

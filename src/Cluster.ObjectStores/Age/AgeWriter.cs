@@ -8,6 +8,7 @@ namespace Cluster.Storage.Archive.Age;
 /// Encrypts a stream to one or more recipients. <see cref="Finish"/> writes the last chunk; without it, every reader rejects the output as
 /// truncated. Buffers two chunks. Blocks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AgeWriter : ForwardStream
 {
     private readonly Stream _target;

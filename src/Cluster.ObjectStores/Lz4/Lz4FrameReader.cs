@@ -7,6 +7,7 @@ namespace Cluster.Storage.Archive.Lz4;
 /// Reads consecutive LZ4 frames to the end of the source, which stays open. Damage and truncation throw <see cref="Lz4Exception"/>.
 /// Memory is bounded by two blocks, whatever the input. Blocks its caller.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Lz4FrameReader(Stream source) : ForwardStream
 {
     private readonly ILZ4FrameReader _frames = LZ4Frame.Decode(source, leaveOpen: true);

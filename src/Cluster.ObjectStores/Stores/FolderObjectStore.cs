@@ -15,6 +15,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// fails, the name is removed so that the retry starts over and relies on nothing that may be lost. Conditional replacement uses a file
 /// lock, which works across machines only if the mount supports it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FolderObjectStore : IObjectStore
 {
     private const string TemporaryFolder = ".tmp";

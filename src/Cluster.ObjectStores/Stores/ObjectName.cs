@@ -5,6 +5,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// prevents path traversal and hides the store's own files. The archive never writes names that differ only in case, because some file
 /// systems ignore case.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ObjectName
 {
     public const int CharsMax = 900;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>Downloads whole objects. An interrupted transfer resumes where it stopped, provided that the object has not changed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ObjectTransfer
 {
     private const int CopyBytes = 128 << 10;

@@ -6,6 +6,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// Retries transient errors. After an attempt with an unknown outcome, a conditional put may conflict with its own object. The contents are
 /// then compared: identical bytes count as success, whichever process wrote them.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) : IObjectStore
 {
     public string Address => inner.Address;

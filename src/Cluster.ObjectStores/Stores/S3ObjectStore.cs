@@ -11,6 +11,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// ignore it. A multipart object appears only on completion, so IObjectStore.O1 holds for it too. A crash leaves an incomplete upload,
 /// which a bucket lifecycle rule should remove.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class S3ObjectStore : IObjectStore, IProbedStore
 {
     private readonly S3Connection _connection;

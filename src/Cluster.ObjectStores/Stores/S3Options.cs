@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Archive.Stores;
 
 /// <summary>Connection options for Amazon S3 or a compatible server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record S3Options
 {
     /// <summary>A name, or the ARN of an access point.</summary>

@@ -7,6 +7,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// An archive location: a folder (<c>/backup</c>, <c>file:///backup</c>), <c>s3://BUCKET/PREFIX</c>, <c>abs://ACCOUNT@CONTAINER/PREFIX</c>,
 /// <c>gs://BUCKET/PREFIX</c> or a URL of another of the <see cref="StoreSchemes"/>. Addresses are printed, so they contain no credentials.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoreAddress
 {
     private StoreAddress(string text) => Text = text;

@@ -8,6 +8,7 @@ namespace Cluster.Node.Resp;
 /// <summary>The shards of the node, once they are known. Replaced as a whole.</summary>
 /// <param name="Router">Where commands go.</param>
 /// <param name="Directory">What this node knows of each shard's leader.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
 {
     /// <summary>The links to other nodes, for operators.</summary>

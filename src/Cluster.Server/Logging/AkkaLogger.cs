@@ -11,6 +11,7 @@ namespace Cluster.Node.Hosting;
 /// <summary>
 /// The Akka logger named in reference.conf. It forwards events to the node's log, or drops them without a <see cref="NodeLogSetup"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaLogger : UntypedActor
 {
     private const string Remoting = "remoting";

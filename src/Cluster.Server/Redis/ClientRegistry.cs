@@ -4,6 +4,7 @@ using Cluster.Server.Redis;
 namespace Cluster.Node.Resp;
 
 /// <summary>The connections of the node, for CLIENT LIST and metrics.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientRegistry
 {
     private readonly ConcurrentDictionary<long, ClientSession> _sessions = new();

@@ -4,6 +4,7 @@ using Cluster.Storage;
 namespace Cluster.Node.Resp;
 
 /// <summary>Client counters since the process started. Updated once per round, not per command.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RespMetrics
 {
     private long _connections;

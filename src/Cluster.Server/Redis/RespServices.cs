@@ -18,6 +18,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Cluster.Node.Resp;
 
 /// <summary>Everything that the connections of a node share.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RespServices(Guid nodeId, string nodeName, string version, Routing routing, ITopologyView topology, RespMetrics metrics)
 {
     private volatile RespBackend? _backend;

@@ -7,6 +7,7 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Node.Configuration;
 
 /// <summary>The cluster.archive settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveTarget
 {
     private const string Url = "cluster.archive.url";

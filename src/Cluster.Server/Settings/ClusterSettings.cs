@@ -11,9 +11,11 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Node.Configuration;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Endpoint(string Host, int Port);
 
 /// <summary>A node's validated settings. Defaults, meanings and units are in hocon/reference.conf under the same names.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterSettings
 {
     public required string Name { get; init; }

@@ -1,6 +1,7 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>Which keys DBSIZE, SCAN and INFO keyspace cover.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum KeyScope
 {
     /// <summary><see cref="Node"/> for a connection that is named as a cluster client, else <see cref="Cluster"/>.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>How a node serves a key whose shard it does not lead.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Routing
 {
     Forward,

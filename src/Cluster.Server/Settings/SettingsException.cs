@@ -1,6 +1,7 @@
 namespace Cluster.Node.Configuration;
 
 /// <summary>The configuration is invalid. The one-line message names the key or file and what was expected. The exit code is 2.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SettingsException : Exception
 {
     public SettingsException(string message)

@@ -19,9 +19,11 @@ namespace Cluster.Node.Configuration;
 /// <summary>The loaded configuration.</summary>
 /// <param name="AkkaConfig">The ActorSystem's configuration. It omits the seed nodes, because the node decides when to join.</param>
 /// <param name="Warnings">One line each, for the log.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings);
 
 /// <summary>Merges the layers, validates every key and reads the settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SettingsLoader
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes";

@@ -7,6 +7,7 @@ namespace Cluster.Node.SqliteCluster;
 
 /// <summary>The keys of cluster.sqlite.</summary>
 /// <param name="Folder">Empty for the default.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SqliteClusterSettings(
     IReadOnlyList<string> Databases, string Folder, TimeSpan SyncInterval, TimeSpan CompactionInterval,
     TimeSpan TransactionRetention, TimeSpan Retention, int KeepSetAside)

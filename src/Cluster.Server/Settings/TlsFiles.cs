@@ -4,6 +4,7 @@ namespace Cluster.Node.Configuration;
 /// <param name="Certificate">Full path of a PEM or PKCS#12 file.</param>
 /// <param name="Key">Full path of the private key, if it is in a separate file.</param>
 /// <param name="Verify">Whether to validate other nodes' certificates.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TlsFiles(string Certificate, string Key, string Password, bool Verify)
 {
     public bool AreGiven => Certificate.Length > 0;

@@ -6,6 +6,7 @@ namespace Cluster.Actors.Shards;
 /// One command of a <see cref="CommandBatch"/>. Offsets point into the batch's argument bytes, where the value follows the key. The value
 /// of <see cref="CommandKind.SetMany"/> is a list of pairs; see <see cref="PairReader"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct Command
 {
     public CommandKind Kind;

@@ -16,6 +16,7 @@ namespace Cluster.Actors.Shards;
 /// B2 <see cref="IBatchOwner.Completed"/> is called exactly once per submission, because the connection counts completions.
 /// B3 It returns to the pool when every holder has released it: the owner, and any peer link that has yet to encode it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandBatch
 {
     private int _holders;

@@ -3,6 +3,7 @@ using Cluster.Commands.Requests;
 namespace Cluster.Actors.Shards;
 
 /// <summary>What a command asks of one shard. Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandKind : byte
 {
     /// <summary>Key, and the i64 <see cref="Cluster.Shards.Batches.ResumeMark"/> if it continues an MGET → bulk or nil.</summary>
@@ -128,6 +129,7 @@ public enum CommandKind : byte
 
 /// <summary>Values travel between nodes: append only. A bit may mean something else for another kind.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandFlags : byte
 {
     None = 0,

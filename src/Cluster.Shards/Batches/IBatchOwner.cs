@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>The submitter of a batch, which gets it back on completion.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBatchOwner
 {
     /// <summary>

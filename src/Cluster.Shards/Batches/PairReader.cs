@@ -6,6 +6,7 @@ namespace Cluster.Actors.Shards;
 /// Walks the pairs of a <see cref="CommandKind.SetMany"/>: each is `i32 key length, i32 value length, key, value`,
 /// little-endian. Lengths are checked, because a batch may come from another node.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct PairReader(ReadOnlySpan<byte> pairs)
 {
     public const int HeaderBytes = 8;

@@ -3,6 +3,7 @@ using Cluster.Shards.Topology;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Shape of a reply, independent of RESP's version. Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplyKind : byte
 {
     /// <summary>Not answered yet.</summary>
@@ -31,6 +32,7 @@ public enum ReplyKind : byte
 }
 
 /// <summary>One reply. <see cref="Offset"/> and <see cref="Length"/> point into the batch's reply bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct Reply
 {
     public ReplyKind Kind;

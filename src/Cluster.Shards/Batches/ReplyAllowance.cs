@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// resume a batch, so nothing is deferred.
 /// </summary>
 /// <param name="Bits">As sent between nodes: the chain in the upper 13 bits, log2 of the bytes minus 14 in the lower 3.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplyAllowance(ushort Bits)
 {
     public const int BytesMax = BytesMin << 7;

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="Position">Of <see cref="Cluster.Storage.ShardStore.TakeScanPage"/>; a multiple of <see cref="PositionStep"/>.</param>
 /// <param name="Epoch">Names the store that gave the position. Another store has another order and starts the shard again.</param>
 /// <param name="Scope">It has a meaning only for the nodes that choose the shards. 0 stands for all shards.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ScanCursor(uint Position, int Epoch, int Shard, int Scope = 0)
 {
     public const ulong ValueMax = KeyScan.CursorMax;

@@ -4,6 +4,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SlotCommandKind : byte
 {
     Create = 1,
@@ -19,6 +20,7 @@ public enum SlotCommandKind : byte
 /// slot name.
 /// </summary>
 /// <param name="Lsn">For Create, the first record to retain (none: from now on). For Advance, the last record no longer needed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
 {
     public const int Bytes = 2 + (4 * sizeof(long));

@@ -5,6 +5,7 @@ namespace Cluster.Actors.Time;
 
 /// <summary>On the wire: append only.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ClockFlags : byte
 {
     None = 0,
@@ -25,6 +26,7 @@ public enum ClockFlags : byte
 /// <param name="EchoProcess">The process of the newest reading that the sender has from the receiver; 0 if it has none.</param>
 /// <param name="EchoSteady">The steady clock of that reading.</param>
 /// <param name="Held">How long ago the sender received that reading.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClockReading(
     ClockFlags Flags, long Process, long Steady, long Wall, long Time, ClockLeaps Leaps, long NewestBirth,
     long EchoProcess, long EchoSteady, long Held)

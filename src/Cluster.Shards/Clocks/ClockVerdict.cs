@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Time;
 
 /// <summary>How this node's wall clock compares with the other nodes'.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ClockVerdict : byte
 {
     /// <summary>It agrees with a majority, or too few nodes are reachable to tell.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>Monotonic µs since an arbitrary start, the same for all clocks over one <see cref="TimeProvider"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct MonotonicClock(TimeProvider time)
 {
     private readonly TimeProvider _time = time;

@@ -17,6 +17,7 @@ namespace Cluster.Actors.Time;
 /// K4. Cluster time is corrected by more than that only to the time of a peer, and only where a majority of wall clocks supports it.
 /// A crash loses the leaps since the last <see cref="State"/> that was saved. Peers and clock records bring them back.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeClocks(HybridClock hybrid, long process)
 {
     /// <summary>A leap or a verdict must last this long, so that every peer is heard in between.</summary>

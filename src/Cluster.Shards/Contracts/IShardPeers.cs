@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>What a shard needs of the peer layer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IShardPeers
 {
     /// <summary>
@@ -13,4 +14,5 @@ public interface IShardPeers
 }
 
 /// <summary>From the peer layer to a shard's actor. Local only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardInbound(Guid From, IShardMessage Message) : IShardEvent;

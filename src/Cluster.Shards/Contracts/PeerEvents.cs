@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Peers;
 
 /// <summary>A link carries messages (again). Published on the event stream, local.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerUp(Guid Node, long ProcessId);
 
 /// <summary>
@@ -8,4 +9,5 @@ public sealed record PeerUp(Guid Node, long ProcessId);
 /// Published on the local event stream.
 /// </summary>
 /// <param name="Closed">True if the connection closed, usually because the process ended. False after three missed heartbeats.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerBroken(Guid Node, bool Closed);

@@ -3,6 +3,7 @@ using System.Globalization;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Numbers of shards: data shards are 0 … N−1.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShardId
 {
     /// <summary>The shard whose content is the topology.</summary>

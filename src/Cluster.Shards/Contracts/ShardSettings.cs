@@ -4,6 +4,7 @@ using Cluster.Commands.Strings;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Settings of all shards of a node. Every default is the one of hocon/reference.conf.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardSettings
 {
     /// <summary>After this long without progress a command gets `-UNKNOWN` if it may have been appended, else a definite error.</summary>

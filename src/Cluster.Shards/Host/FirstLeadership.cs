@@ -8,6 +8,7 @@ namespace Cluster.Actors.Shards;
 /// Compiles the leader's code before the node first leads. Otherwise its first writers wait while hundreds of methods are compiled one by
 /// one. A program that was compiled ahead of time has little left to do.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class FirstLeadership
 {
     private const BindingFlags Declared =

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.PageLogs;
 
 /// <summary>Reads a page log. Throws <see cref="PageLogException"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPageLogReader
 {
     string Name { get; }

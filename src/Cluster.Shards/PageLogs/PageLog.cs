@@ -7,6 +7,7 @@ namespace Cluster.Actors.PageLogs;
 /// The history of one paged database in the system keys of a shard (docs/design/page-log.md). Level 0 holds every transaction.
 /// Higher levels hold what the owner has merged from them. The bytes of an entry are opaque here. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PageLog : IPageLogReader
 {
     private const int EntriesPerRead = 256;

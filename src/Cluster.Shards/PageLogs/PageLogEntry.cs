@@ -3,6 +3,7 @@ using Cluster.Shards.Followers;
 namespace Cluster.Actors.PageLogs;
 
 /// <summary>Describes immutable bytes that hold the transactions <paramref name="First"/> to <paramref name="Last"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PageLogEntry(int Level, long First, long Last, long Bytes, DateTimeOffset Time)
 {
     /// <summary>The size of every part but the last. Part of the format.</summary>

@@ -1,5 +1,6 @@
 namespace Cluster.Actors.PageLogs;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PageLogProblem
 {
     /// <summary>The shard cannot serve the request now.</summary>
@@ -15,6 +16,7 @@ public enum PageLogProblem
     Unreadable,
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
 {
     public PageLogProblem Problem { get; } = problem;

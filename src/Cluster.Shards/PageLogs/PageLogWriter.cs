@@ -10,6 +10,7 @@ namespace Cluster.Actors.PageLogs;
 ///   I2 an entry becomes visible with the record that holds its last part;
 ///   I3 the head accounts for every stored part, so a crash leaks none.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PageLogWriter : IDisposable
 {
     private readonly PageLog _log;

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.PubSub;
 
 /// <summary>Learns of committed changes in all shards. Called on any thread, under the broker's lock, so it must not wait.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IKeyListener
 {
     /// <summary>One record has changed these keys.</summary>

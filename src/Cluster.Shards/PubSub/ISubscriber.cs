@@ -1,6 +1,7 @@
 namespace Cluster.Actors.PubSub;
 
 /// <summary>What a subscription names. Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TopicKind : byte
 {
     Channel = 0,
@@ -9,6 +10,7 @@ public enum TopicKind : byte
 }
 
 /// <summary>One published message on its way to the subscribers of this node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct Message(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
 {
     private byte[]? _shared;
@@ -22,6 +24,7 @@ public ref struct Message(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload
 }
 
 /// <summary>A client of this node with subscriptions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISubscriber
 {
     /// <summary>Called on any thread, under the broker's lock. It must neither wait nor call the broker.</summary>

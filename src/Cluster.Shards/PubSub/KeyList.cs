@@ -4,6 +4,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.PubSub;
 
 /// <summary>Keys in their wire form, each with an i32 length before it. It is its own enumerator.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct KeyList(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;

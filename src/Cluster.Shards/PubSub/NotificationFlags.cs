@@ -3,6 +3,7 @@ using System.Text;
 namespace Cluster.Actors.PubSub;
 
 /// <summary>The value of notify-keyspace-events. The bits travel between nodes: bit n is letter n of <see cref="Letters"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct NotificationFlags(int Bits)
 {
     public const string Allowed = "Ag$lshzxeKEtmdn";

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.PubSub;
 
 /// <summary>A value for each channel, pattern and shard channel. Not thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TopicTable<T>
 {
     private readonly Dictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>>[] _tables = [NewTable(), NewTable(), NewTable()];

@@ -5,6 +5,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Reads collections from a store on which no replica runs.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OfflineDump(ShardStore store, int database = 0)
 {
     private readonly HybridClock _clock = new(TimeProvider.System);

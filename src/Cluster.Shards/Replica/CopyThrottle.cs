@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <see cref="FloorBytesPerSecond"/> and exceeds the growth of the logs, or a resync would never end. Thread-safe.
 /// </summary>
 /// <param name="limit">The operator's limit in bytes per second, or 0. It applies however fast the logs grow.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CopyThrottle(TimeProvider time, long limit = 0)
 {
     /// <summary>The minimum rate under client load: 1 GB in half a minute.</summary>

@@ -6,6 +6,7 @@ namespace Cluster.Actors.Shards;
 /// The workers and throttles that the transfers of all shards of a node share. The workers serve no client reads. Thread-safe.
 /// </summary>
 /// <param name="bytesPerSecond">The limit for all copies together. With 0, <see cref="CopyThrottle"/> chooses the rate.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
 {
     public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2, expectsOnlyReads: true);

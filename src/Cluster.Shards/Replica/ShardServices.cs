@@ -8,6 +8,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>What all shards of a node share. A rebuilt ActorSystem gets the same services with new peers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardServices
 {
     public required Guid NodeId { get; init; }

@@ -6,6 +6,7 @@ namespace Cluster.Actors.Shards;
 /// One timer for all shards of a node. At each interval it ticks the shards that are due and have handled their last tick. While no shard
 /// is due, it skips intervals.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardTicker : IDisposable
 {
     /// <summary>The tick interval of a shard that has timeouts to check.</summary>

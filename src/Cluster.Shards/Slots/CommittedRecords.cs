@@ -3,6 +3,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The reply to <see cref="ReadRecords"/>. Its buffer is pooled: dispose it exactly once after use.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, object? tag) : IDisposable
 {
     private byte[]? _bytes;

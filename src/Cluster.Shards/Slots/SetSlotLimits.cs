@@ -6,6 +6,7 @@ namespace Cluster.Actors.Slots;
 /// Sets the default limits of archiver and consumer slots, overriding cluster.slots; 0 means no limit. The reply is
 /// <c>SlotSettings</c>, once they are durable.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros)
 {
     internal static SetSlotLimits Read(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());

@@ -5,6 +5,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The log line for a slot that is near or past a limit, with advice.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SlotAlarm
 {
     internal const string Template =

@@ -5,9 +5,11 @@ namespace Cluster.Actors.Slots;
 
 /// <param name="Error">A RESP error text, or null on success.</param>
 /// <param name="Restart">The first LSN that the slot retains; 0 if the slot no longer exists.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SlotReply(string? Error, long Restart);
 
 /// <summary>Sends slot commands to shard leaders from any node, as a client connection would. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotClient(ShardRouter router)
 {
     private const int MoveAttemptsMax = 200;

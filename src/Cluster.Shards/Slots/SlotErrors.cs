@@ -4,6 +4,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The RESP errors of slot commands, with advice.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SlotErrors
 {
     internal const string Moving = "TRYAGAIN a move of shards is under way, and this one cannot serve its slots now";

@@ -11,6 +11,7 @@ namespace Cluster.Actors.Slots;
 /// only advances and time records, so no record triggers the next. Passing <see cref="Awaited"/> is always logged.
 /// A crash or lost leadership forgets unlogged progress, which only retains more log.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotKeeper
 {
     private readonly Dictionary<Guid, (long Incarnation, SlotProgress Progress, long SeenAt)> _replicas = [];

@@ -3,6 +3,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The names of slot kinds and states in commands, JSON and metrics.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SlotLabels
 {
     public static string Of(ReplicationSlotKind kind) => kind switch

@@ -3,6 +3,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>What the slot manager publishes to its node: above all the policy, by which the shards measure. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotPolicies
 {
     private volatile SlotPolicy _current = SlotPolicy.Default;

@@ -3,6 +3,7 @@ using Cluster.Storage.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>The immutable retention and idle limits of replication slots. A limit of 0 means none.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SlotPolicy
 {
     public static readonly SlotPolicy Default = new();

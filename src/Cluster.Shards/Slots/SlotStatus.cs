@@ -2,6 +2,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SlotState : byte
 {
     /// <summary>The slot's records are retained.</summary>
@@ -20,6 +21,7 @@ public enum SlotState : byte
 /// <param name="RecordsBeforeLoss">Records left until the limit; -1 without a limit.</param>
 /// <param name="BytesBeforeLoss">Bytes left until the limit; -1 without a limit.</param>
 /// <param name="IdleBeforeLoss">µs left until the limit; -1 without a limit or while the slot retains nothing.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SlotStatus(
     ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
 {

@@ -3,6 +3,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// A shard's resyncs and their cost since the node started. The shard updates them a few times per second. Any thread may read.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ResyncCounters
 {
     private long _partial;

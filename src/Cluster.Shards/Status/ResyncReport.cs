@@ -5,4 +5,5 @@ namespace Cluster.Actors.Shards;
 /// <param name="Cause">Why the log was not enough.</param>
 /// <param name="BytesTotal">0 until the manifest has arrived.</param>
 /// <param name="SinceMicros">The start, in monotonic µs.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ResyncReport(Guid Source, string Cause, long BytesReceived, long BytesTotal, long SinceMicros);

@@ -7,6 +7,7 @@ using Cluster.Storage.Integrity;
 
 namespace Cluster.Actors.Shards;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardRole
 {
     Follower,
@@ -18,6 +19,7 @@ public enum ShardRole
 }
 
 /// <summary>The states of a shard replica, as shown to operators. Values travel between nodes: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardState
 {
     Recovering,
@@ -29,12 +31,14 @@ public enum ShardState
 }
 
 /// <summary>The last known status of one replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn)
 {
     internal bool Votes => Role is ShardRole.Leader or ShardRole.Follower;
 }
 
 /// <summary>A shard's leader, as far as this node knows.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardLeadership(long Term, Guid? Leader)
 {
     public static readonly ShardLeadership Unknown = new(0, null);
@@ -44,6 +48,7 @@ public sealed record ShardLeadership(long Term, Guid? Leader)
 /// The published state of one shard on this node. One writer (the shard's actor), any reader. Each field is consistent in itself;
 /// fields may be of slightly different moments.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardCell(int shard)
 {
     private volatile ShardLeadership _leadership = ShardLeadership.Unknown;
@@ -231,6 +236,7 @@ public sealed class ShardCell(int shard)
 }
 
 /// <summary>All shards as this node sees them: for routing hints, topology and metrics.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardDirectory
 {
     private readonly Lock _gate = new();

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="SafeReplayLsn">The lowest applied LSN of all replicas; 0 while one of them is unknown.</param>
 /// <param name="CommitHolder">The voter that the commit waits for; null if nothing waits or this replica does not lead.</param>
 /// <param name="At">Monotonic µs.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardReport(
     bool Leads, long HeadLsn, long CommitLsn, long SafeReplayLsn, Guid? CommitHolder, long At, ReplicaReport[] Replicas)
 {
@@ -23,6 +24,7 @@ public sealed record ShardReport(
 /// <param name="HeardMicrosAgo">The time since its last message; -1 if there was none.</param>
 /// <param name="ApplyErrors">Replies to pulls that it has rejected since its start.</param>
 /// <param name="Divergences">How often its log has diverged since its start.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaReport(
     Guid Node,
     ShardRole Role,

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Dispatch;
 /// the loop, or without one in <see cref="NodePools.Clients"/>, and never inline or in a captured context.
 /// </summary>
 /// <remarks>The framework's ManualResetValueTaskSourceCore would pass a waiter that races with the signal to the runtime's pool.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;

@@ -5,6 +5,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Topology;
 
 /// <summary>An administrative operation. The values are on the wire: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AdminOperation : byte
 {
     None = 0,
@@ -74,6 +75,7 @@ public enum AdminOperation : byte
 /// <param name="Number">The sender's request id.</param>
 /// <param name="Argument">The number of a shard or move, or the verb's count.</param>
 /// <param name="Reason">Why a move was cancelled.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AdminRequest(
     long Number, AdminOperation Verb, Guid Node, int Argument, SetSlotLimits? Limits = null, SharedConfig? Change = null,
     MoveWish? Wish = null, string Reason = "") : IControlMessage
@@ -122,4 +124,5 @@ public sealed record AdminRequest(
 }
 
 /// <summary>The change is committed, or nothing changed and <paramref name="Error"/> is a RESP error text.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AdminReply(long Number, string Error) : IControlMessage;

@@ -5,6 +5,7 @@ namespace Cluster.Actors.Topology;
 /// level, and its writer must check <see cref="TopologyContent.Level"/>. So a mixed cluster writes only what its oldest build reads
 /// (docs/design/membership.md#feature-levels).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class FeatureLevels
 {
     /// <summary>Everything that predates levels: peer protocol 3 and topology formats 1 to 3. Such builds report no levels.</summary>

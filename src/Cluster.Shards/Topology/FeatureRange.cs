@@ -6,6 +6,7 @@ namespace Cluster.Actors.Topology;
 /// The feature levels that a build supports: it understands their messages and needs nothing from higher ones. Files from lower levels stay
 /// readable, because file formats have their own versions.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FeatureRange(int Lowest, int Highest)
 {
     /// <summary>

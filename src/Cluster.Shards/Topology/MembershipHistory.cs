@@ -4,6 +4,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Topology;
 
 /// <summary>A node's administrative state. The values are on disk and on the wire: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeDuty : byte
 {
     Serving = 0,
@@ -18,6 +19,7 @@ public enum NodeDuty : byte
 }
 
 /// <summary>A node's state in the Akka cluster, in the order of a departure. The values are on disk and on the wire.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodePresence : byte
 {
     Up = 0,
@@ -29,6 +31,7 @@ public enum NodePresence : byte
 /// <summary>
 /// Marks a node that is not serving normally. <paramref name="AwaySince"/> is when it became unreachable (cluster time, µs), or 0.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePresence Presence = NodePresence.Up);
 
 /// <summary>
@@ -42,6 +45,7 @@ public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePres
 /// <param name="Marks">At most one per node; none for a reachable, serving node.</param>
 /// <param name="Left">Permanently removed nodes.</param>
 /// <param name="Pinned">Manually placed shards, which the planner does not move.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipHistory(
     ImmutableArray<Guid> MetaBirth,
     ImmutableArray<ImmutableArray<Guid>> Births,

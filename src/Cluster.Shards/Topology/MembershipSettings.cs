@@ -1,6 +1,7 @@
 namespace Cluster.Actors;
 
 /// <summary>Timeouts and limits for membership changes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipSettings
 {
     /// <summary>A member that was unreachable for this long is downed by the leader of the meta shard.</summary>

@@ -12,6 +12,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="Resp">host:port for clients.</param>
 /// <param name="Http">host:port.</param>
 /// <param name="Region">May be empty.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeEntry(Guid Id, string Name, string Remote, string Resp, string Http, string Region)
 {
     /// <summary>The placeholder address of a restored node that has not started yet. It announces the real one when it starts.</summary>

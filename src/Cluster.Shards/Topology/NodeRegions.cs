@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 namespace Cluster.Actors.Topology;
 
 /// <summary>Maps a topology's regions to the numbers that the replication core uses.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeRegions
 {
     /// <summary>The core's limit. Nodes in further regions count as having no region.</summary>

@@ -29,6 +29,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="RequiredLevel">The level that nodes must support. It exceeds <paramref name="Level"/> during a raise.</param>
 /// <param name="SlotDefaults">Null while all nodes follow the same `cluster.slots`.</param>
 /// <param name="SharedConfig">Null while users and settings belong to each node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial record TopologyContent(
     Guid ClusterId,
     long Epoch,

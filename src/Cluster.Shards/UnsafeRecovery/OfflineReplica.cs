@@ -10,6 +10,7 @@ namespace Cluster.Actors.Membership.Recovery;
 /// <summary>
 /// A stopped node's replica, opened for an unsafe recovery. Opening it recovers the log as a normal start does. Blocks on I/O.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OfflineReplica : ILogListener, IDisposable
 {
     private readonly NodeStateFile _node;

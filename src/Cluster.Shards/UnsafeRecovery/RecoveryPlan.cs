@@ -6,6 +6,7 @@ using Cluster.Shards.UnsafeRecovery;
 namespace Cluster.Actors.Membership.Recovery;
 
 /// <summary>The effect of an unsafe recovery on a shard.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardRecoveryKind
 {
     /// <summary>The survivors are a majority of its voters, so nothing is lost.</summary>
@@ -20,6 +21,7 @@ public enum ShardRecoveryKind
 
 /// <param name="Holder">For <see cref="ShardRecoveryKind.KeepsQuorum"/>, the first surviving voter.</param>
 /// <param name="Replica">The holder's replica; null if the shard is lost.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica)
 {
     /// <summary>For a child of which no survivor has the whole copy: the parents that its holder has. Otherwise null.</summary>
@@ -35,6 +37,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 ///    A partial copy of a move is worth nothing, so such a child continues where its parents are, or theirs.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
 {
     /// <summary>Skips the epochs that the given-up side may still use, so that no epoch appears twice.</summary>

@@ -16,6 +16,7 @@ namespace Cluster.Actors.Membership;
 /// The users and settings are kept, so that the data is as well protected as it was.
 /// Client sessions are kept: a retried write gets its original reply if it was restored, and is applied otherwise.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
 {
     private const string ReplicasKey = "cluster.replicas";

@@ -8,6 +8,7 @@ namespace Cluster.Actors.Wire;
 /// Reads what <see cref="WireWriter"/> wrote. Every length is checked before allocating or slicing, so damaged input only causes a
 /// <see cref="WireFormatException"/>. Byte ranges are slices of the input, not copies.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct WireReader(ReadOnlyMemory<byte> source)
 {
     private readonly ReadOnlyMemory<byte> _source = source;

@@ -9,6 +9,7 @@ namespace Cluster.Actors.Wire;
 /// Writes the little-endian primitives of our messages into one growing pooled array. One writer belongs to one actor or
 /// one serializer call and is reused; <see cref="ToArray"/> is the single copy a message costs on its way out.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WireWriter : IBufferWriter<byte>, IDisposable
 {
     private byte[] _buffer;

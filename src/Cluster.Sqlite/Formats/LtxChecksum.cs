@@ -4,6 +4,7 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Sqlite;
 
 /// <summary>The database checksum of LTX: the XOR of its pages' checksums, so it can be updated page by page.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LtxChecksum
 {
     /// <summary>The checksum of a database without pages.</summary>

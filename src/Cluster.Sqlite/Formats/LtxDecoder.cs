@@ -9,6 +9,7 @@ namespace Cluster.Storage.Sqlite;
 /// Reads one LTX file in constant memory. An ill-formed file throws <see cref="LtxException"/>.
 /// Pages are provisional until <see cref="MoveNext"/> has returned false, because the file checksum comes last.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LtxDecoder : IDisposable
 {
     private readonly ReadWindow _window;

@@ -9,6 +9,7 @@ namespace Cluster.Storage.Sqlite;
 /// Writes one LTX file in constant memory: a long page index spills to a scratch file.
 /// Whatever would make the file ill-formed throws <see cref="LtxException"/>. The file is valid only after <see cref="Finish"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LtxEncoder : IDisposable
 {
     private const int BufferBytes = 256 << 10;

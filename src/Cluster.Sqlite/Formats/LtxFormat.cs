@@ -3,6 +3,7 @@ using System.Numerics;
 namespace Cluster.Storage.Sqlite;
 
 /// <summary>Constants and file names of LTX version 3. See docs/formats/ltx.md.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LtxFormat
 {
     internal const int PageHeaderBytes = 6;

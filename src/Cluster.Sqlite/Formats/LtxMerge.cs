@@ -4,6 +4,7 @@ namespace Cluster.Storage.Sqlite;
 /// Merges consecutive LTX files into one that has the latest version of each page.
 /// The output gets its trailer only after every input has been verified to its end.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LtxMerge
 {
     private readonly IReadOnlyList<LtxDecoder> _inputs;

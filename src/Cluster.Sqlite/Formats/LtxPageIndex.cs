@@ -4,6 +4,7 @@ using Cluster.Sqlite.Formats;
 namespace Cluster.Storage.Sqlite;
 
 /// <summary>The index at the end of an LTX file: number, offset and length of each page, as unsigned LEB128.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LtxPageIndex
 {
     internal const int EntryBytesMax = 3 * VarintBytesMax;

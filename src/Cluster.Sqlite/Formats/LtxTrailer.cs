@@ -2,6 +2,7 @@ namespace Cluster.Storage.Sqlite;
 
 /// <param name="PostApplyChecksum">The database checksum after this file, or 0 without <see cref="LtxHeader.HasChecksums"/>.</param>
 /// <param name="FileChecksum">Covers the whole file, with its pages uncompressed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LtxTrailer(ulong PostApplyChecksum, ulong FileChecksum)
 {
     public const int Bytes = 16;

@@ -5,6 +5,7 @@ using static System.Buffers.Binary.BinaryPrimitives;
 namespace Cluster.Storage.Sqlite;
 
 /// <summary>A frame of SQLite's WAL. It is valid until the next read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
 {
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -21,6 +22,7 @@ public readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
 /// Reads SQLite's WAL up to the first frame with a wrong salt or checksum. Frames after the last commit frame are returned too.
 /// They belong to an unfinished transaction.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SqliteWalReader
 {
     public const int HeaderBytes = 32;

@@ -10,6 +10,7 @@ namespace Cluster.Storage.Checksums;
 /// stretches. The register after a stretch of zeros is a linear function of its earlier value (<see cref="PastStretch"/>), which is used to
 /// combine the three results.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
     private const int StretchBytes = 1024;

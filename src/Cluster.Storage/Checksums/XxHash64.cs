@@ -10,6 +10,7 @@ namespace Cluster.Storage.Checksums;
 /// or by a bug; it does not withstand an attacker.
 /// System.IO.Hashing is not used: it hashes a record a quarter to a half slower, and an append of 1 kB takes a third longer with it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class XxHash64
 {
     private const ulong Prime1 = 0x9E3779B185EBCA87;

@@ -2,6 +2,7 @@ namespace Cluster.Storage;
 
 /// <summary>Counts durations in fixed buckets. Any thread; recording takes no lock and allocates nothing.</summary>
 /// <param name="boundsMicros">Inclusive upper bounds, ascending. One more bucket takes all longer durations.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DurationHistogram(long[] boundsMicros)
 {
     private readonly long[] _counts = new long[boundsMicros.Length + 1];

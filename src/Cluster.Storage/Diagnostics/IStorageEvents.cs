@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>Events for the node's structured log, one call per event. Any thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStorageEvents
 {
     public static readonly IStorageEvents Silent = new SilentEvents();

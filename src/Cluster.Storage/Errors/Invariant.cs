@@ -4,9 +4,11 @@ using System.Runtime.CompilerServices;
 namespace Cluster.Storage;
 
 /// <summary>An invariant does not hold, so continuing could corrupt data. Fatal for the shard concerned.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantViolatedException(string message) : Exception(message);
 
 /// <summary>Assertions that stay on in production. They cost a branch; nothing is formatted unless they fail.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {
     public static void Check(

@@ -1,5 +1,6 @@
 namespace Cluster.Storage;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardFolderProblem
 {
     /// <summary>The folder does not exist and creating it was not allowed.</summary>
@@ -13,6 +14,7 @@ public enum ShardFolderProblem
 }
 
 /// <summary>A folder cannot be opened as this shard. Nothing was changed in it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardFolderException(ShardFolderProblem problem, string path, string message) : StorageException(message)
 {
     public ShardFolderProblem Problem { get; } = problem;

@@ -1,4 +1,5 @@
 namespace Cluster.Storage;
 
 /// <summary>The uncommitted record that held a value was truncated while the value was being copied.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ValueGoneException() : StorageException("the value's uncommitted record was truncated during the read");

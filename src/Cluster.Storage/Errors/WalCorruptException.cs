@@ -1,6 +1,7 @@
 namespace Cluster.Storage;
 
 /// <summary>Records that were once durable are corrupt or missing. Nothing on disk is changed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Files;
 
 /// <summary>Disk I/O counters since the start of the process. Any thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskCounters
 {
     private static long s_syncs;

@@ -1,11 +1,13 @@
 namespace Cluster.Storage.Files;
 
 /// <summary>An unmanaged buffer of a vectored write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct IoRange(nint Address, int Length);
 
 /// <summary>
 /// One open file, positional access only. Reads are safe on any thread; writes, syncs and truncation have one caller at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDataFile : IDisposable
 {
     string Path { get; }

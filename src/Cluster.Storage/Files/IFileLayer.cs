@@ -4,6 +4,7 @@ namespace Cluster.Storage.Files;
 /// The file system operations that Storage uses. Every error is a <see cref="StorageFailedException"/>. Production uses
 /// that of the platform; tests use a layer that loses, tears and reorders unsynced writes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IFileLayer
 {
     /// <summary>Opens an existing file, or creates an empty one. A created file's name is durable after <see cref="SyncFolder"/>.</summary>
@@ -43,6 +44,7 @@ public interface IFileLayer
     long FreeBytes(string folder);
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FileOpening
 {
     /// <summary>Must exist.</summary>

@@ -8,6 +8,7 @@ namespace Cluster.Storage.Keys;
 /// </param>
 /// <param name="Location">The value's location, if found.</param>
 /// <param name="ExpiresAt">The expiry time in µs since 1970; 0 for never. An expired key is found until a record deletes it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KeyLookup(bool Found, Lsn PendingLsn, ValueLocation Location, long ExpiresAt = 0)
 {
     /// <inheritdoc cref="KeyOperationView.Tag"/>

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>Receives log events on a writer thread. Implementations should only forward them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogListener
 {
     /// <summary>Everything up to this LSN may be acknowledged. Monotonic between truncations; one call may cover many records.</summary>

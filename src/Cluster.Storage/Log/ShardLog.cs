@@ -12,6 +12,7 @@ namespace Cluster.Storage.Log;
 /// The log of one shard. One owner (the shard's actor) appends, a writer thread makes records durable, and any thread may read. Invariants:
 /// SyncedLsn ≤ FlushedLsn ≤ LastLsn; only a truncation removes or changes records up to FlushedLsn.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardLog
 {
     private readonly ShardLogOptions _options;

@@ -4,6 +4,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardLogOptions
 {
     /// <summary>The shard's own folder; its parent exists.</summary>

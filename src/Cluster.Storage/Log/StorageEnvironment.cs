@@ -6,6 +6,7 @@ using Cluster.Storage.Platform;
 namespace Cluster.Storage.Log;
 
 /// <summary>All external dependencies of Storage, so that a test can drive them deterministically on one thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StorageEnvironment
 {
     public required IFileLayer Files { get; init; }

@@ -9,6 +9,7 @@ namespace Cluster.Actors.Wire;
 /// A pool of arrays larger than a frame. Touching fresh memory costs 100 times as much as copying into it (250 ms for 64 MiB on some
 /// virtual machines), and the shared pool caches per thread. Idle arrays are released. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LargeArrays
 {
     /// <summary>Arrays of at least this length belong here; smaller ones to the shared pool.</summary>

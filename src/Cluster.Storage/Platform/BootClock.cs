@@ -7,6 +7,7 @@ namespace Cluster.Storage.Time;
 /// A monotonic clock that keeps running while the machine is suspended. Except on Windows, the runtime's clock stops during a suspend, so a
 /// lease measured with it would last too long. Wall time and timers are the system's.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BootClock : TimeProvider
 {
     private const long NanosPerSecond = 1_000_000_000;

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 namespace Cluster.Storage;
 
 /// <summary>A copy of a configuration or topology record. Such records are rare and small.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>Shard manifests and snapshot manifests store a head of this length before the payload.</summary>

@@ -1,6 +1,7 @@
 namespace Cluster.Storage;
 
 /// <summary>The constants of docs/formats/record.md. All fields are little-endian.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RecordFormat
 {
     public const int LengthOffset = 0;

@@ -5,6 +5,7 @@ using Cluster.Storage.Sessions;
 namespace Cluster.Storage;
 
 /// <summary>Reads exactly one encoded record in place. Untrusted bytes must go through <see cref="TryParse"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct RecordView
 {
     private readonly ReadOnlySpan<byte> bytes;

@@ -1,6 +1,7 @@
 namespace Cluster.Storage;
 
 /// <summary>The point where the records of a term begin in a log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TermStart(Term Term, Lsn First);
 
 /// <summary>
@@ -10,6 +11,7 @@ public readonly record struct TermStart(Term Term, Lsn First);
 /// T2 A record has the term of the last entry that starts at or before it. The table does not know where the log ends, so the result is
 ///   meaningless beyond the last record.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TermTable
 {
     private TermStart[] _entries;

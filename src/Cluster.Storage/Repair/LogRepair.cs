@@ -12,9 +12,11 @@ namespace Cluster.Storage.Repair;
 /// <summary>
 /// The result of a repair. At least the records from LostFrom to LostThrough are lost; LostFrom is None if no loss is known.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogRepairReport(Lsn Kept, Lsn LostFrom, Lsn LostThrough, string? CopyFolder, bool StateRebuilt, bool Counts);
 
 /// <summary>The folder cannot be repaired; the message says what to do instead. Nothing was changed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogRepairException(string message) : StorageException(message);
 
 /// <summary>
@@ -23,6 +25,7 @@ public sealed class LogRepairException(string message) : StorageException(messag
 /// The replica may then lack records that it acknowledged, so it is marked before the truncation. It neither votes nor counts towards a
 /// quorum until a leader gives it a new incarnation. An operator with no other replica can clear the mark by accepting the loss.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogRepair
 {
     private const int CopyBytes = 1 << 20;

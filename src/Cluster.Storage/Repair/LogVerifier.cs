@@ -14,6 +14,7 @@ namespace Cluster.Storage.Repair;
 /// cannot be examined: <see cref="StorageFailedException"/>, <see cref="ShardFolderException"/>, or <see cref="InvalidRecordException"/>
 /// for records of a newer version.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogVerifier
 {
     private readonly IFileLayer _files;

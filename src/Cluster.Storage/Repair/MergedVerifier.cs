@@ -6,6 +6,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record VerifiedDataFile(DataFileInfo Info, int Sections, long Tombstones);
 
 /// <summary>Reads the manifest of a shard's folder and every byte of the data files it names. Changes nothing.</summary>

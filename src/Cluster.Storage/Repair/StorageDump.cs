@@ -9,6 +9,7 @@ namespace Cluster.Storage.Repair;
 /// <summary>
 /// Prints any data-bearing file of a shard folder, with the field names of docs/formats. The file name determines the format.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StorageDump
 {
     /// <summary>False if the file is damaged; the last line then says where. Blocks.</summary>

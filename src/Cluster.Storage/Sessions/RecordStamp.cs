@@ -12,6 +12,7 @@ namespace Cluster.Storage.Sessions;
 /// </code>
 /// One sequence number may have several records, consecutive among the stamped records. Their replies are concatenated.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct RecordStamp
 {
     /// <summary>The longest stamp: form, id, sequence number and reply.</summary>

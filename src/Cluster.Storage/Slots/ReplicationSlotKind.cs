@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>The kind of consumer that a slot retains log for. The values are on disk: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicationSlotKind : byte
 {
     /// <summary>A member of the shard's configuration. The leader creates, advances and drops its slot.</summary>
@@ -14,6 +15,7 @@ public enum ReplicationSlotKind : byte
 }
 
 /// <summary>Why a slot no longer retains log. The values are on disk: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SlotInvalidation : byte
 {
     /// <summary>The slot is valid.</summary>

@@ -6,6 +6,7 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Slots;
 
 /// <summary>Encodes a slot table for the shard manifest (docs/formats/slot-records.md). The encoding is deterministic.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicationSlotTableCodec
 {
     private const uint Magic = 0x50534C43; // "CLSP"

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The result of receiving a chunk.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotAcceptance
 {
     /// <summary>The chunk was stored, and more are expected.</summary>

@@ -1,5 +1,6 @@
 namespace Cluster.Storage.Snapshots;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotProblem
 {
     /// <summary>The data does not match the manifest or a checksum. Discard it and start again.</summary>
@@ -27,6 +28,7 @@ public enum SnapshotProblem
 }
 
 /// <summary>A snapshot cannot be received, verified or installed. The replica that it was to replace is untouched.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotException(SnapshotProblem problem, string path, long offset, string reason)
     : StorageException($"snapshot: {path} at offset {offset}: {reason}")
 {

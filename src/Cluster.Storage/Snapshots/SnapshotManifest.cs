@@ -7,6 +7,7 @@ namespace Cluster.Storage.Snapshots;
 /// Invariants: the segments are contiguous and end at <see cref="Last"/>. Earlier records are in the data files of the shard manifest,
 /// which is included if anything was merged. Timeline, configuration and topology are as of <see cref="Last"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotManifest
 {
     /// <summary>Random, because two snapshots at the same LSN may have different files.</summary>
@@ -73,4 +74,5 @@ public sealed record SnapshotManifest
 
 /// <summary>An opaque extension of a snapshot manifest.</summary>
 /// <param name="Id">Assigned in docs/formats/snapshot.md and never reused.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotSection(uint Id, ReadOnlyMemory<byte> Content);

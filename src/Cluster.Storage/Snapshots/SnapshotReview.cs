@@ -6,6 +6,7 @@ namespace Cluster.Storage.Snapshots;
 /// Describes, for an operator, the snapshot files and folders next to a shard folder. Changes nothing and does not verify the received
 /// files.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotReview
 {
     /// <param name="shardFolder">The shard's own folder, whether it exists or not.</param>

@@ -11,6 +11,7 @@ namespace Cluster.Storage.State;
 /// Reserves a data folder for one process with an exclusive lock on <c>node.lock</c>, which the kernel releases however the process exits.
 /// The process id goes into a separate file, <c>node.pid</c>, so that operators and scripts can read it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DataFolderLock : IDisposable
 {
     public const string LockFileName = "node.lock";

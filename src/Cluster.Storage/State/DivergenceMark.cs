@@ -14,6 +14,7 @@ namespace Cluster.Storage.State;
 /// <param name="OwnDigest">Equals the leader's digest if the cause was a truncation below the commit LSN.</param>
 /// <param name="LeaderDigest">The leader's digest at that record.</param>
 /// <param name="Leader">The leader's node id; empty if unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DivergenceMark(Lsn Lsn, ulong OwnDigest, ulong LeaderDigest, Guid Leader)
 {
     public const string FileName = "diverged.state";

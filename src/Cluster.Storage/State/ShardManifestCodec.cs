@@ -7,6 +7,7 @@ namespace Cluster.Storage.State;
 /// <summary>
 /// Encodes and decodes the manifest (docs/formats/shard-manifest.md). The encoding has no checksum, so its container must provide one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShardManifestCodec
 {
     public const int HeadBytes = 96;

@@ -8,6 +8,7 @@ namespace Cluster.Storage.State;
 /// The file <c>shard.manifest</c>, which exists after the first merge. If it is unreadable, the shard does not open and nothing is deleted.
 /// A crash during replacement leaves either the old or the new file.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShardManifestFile
 {
     public const string FileName = "shard.manifest";

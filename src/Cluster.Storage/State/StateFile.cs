@@ -11,6 +11,7 @@ namespace Cluster.Storage.State;
 /// 0 u64 magic, 8 u16 version, 10 u16 zero, 12 u32 content length,
 /// 16 u32 CRC-32C of bytes 0..15 and the content, 20 u32 zero, 24 content.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StateFile
 {
     public const string TemporarySuffix = ".tmp";

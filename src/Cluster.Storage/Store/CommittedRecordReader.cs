@@ -7,6 +7,7 @@ namespace Cluster.Storage;
 /// Iterates over the committed records of a shard. Never returns a record that could still be truncated. Any thread, one at a time. Blocks
 /// on the disk when the position is older than the log buffer.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedRecordReader : IDisposable
 {
     private const int SliceBytes = 256 << 10;

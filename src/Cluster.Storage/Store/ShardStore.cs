@@ -32,6 +32,7 @@ namespace Cluster.Storage;
 /// I3 A location points into a log segment or, once a merge has moved the value, into a data file.
 /// After a crash the directory is rebuilt up to the commit LSN that the log proves. Later records are pending again.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardStore : IDisposable
 {
     /// <summary>

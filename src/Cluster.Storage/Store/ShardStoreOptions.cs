@@ -4,6 +4,7 @@ using Cluster.Storage.Memory;
 
 namespace Cluster.Storage;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardStoreOptions
 {
     public required ShardLogOptions Log { get; init; }

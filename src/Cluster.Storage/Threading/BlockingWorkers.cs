@@ -3,12 +3,14 @@ using Cluster.Storage.Threading;
 namespace Cluster.Storage;
 
 /// <summary>Work that may block on the disk. It reports its own result, as a message to an actor, and does not throw.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBlockingWork
 {
     void Run();
 }
 
 /// <summary>Runs blocking work later, never inside the call. All methods return false if the queue is full.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBlockingWorkers : IDisposable
 {
     bool TryRun(IBlockingWork work);
@@ -21,6 +23,7 @@ public interface IBlockingWorkers : IDisposable
 /// <summary>
 /// The pools of a node's shards: for reads that miss memory, for scans and for long commands. No kind delays another. Owned by the host.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BlockingWorkers : IBlockingWorkers
 {
     private const int QueueMax = 4096;

@@ -5,6 +5,7 @@ namespace Cluster.Storage.Log;
 /// <see cref="IStorageParticipant.SyncStep"/> on each. Syncs are thus grouped while the owners fill the next buffers. Production uses
 /// <see cref="WriterPool"/>; tests step the rounds on their own thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStorageScheduler
 {
     /// <summary>The lane for a new participant. All its steps run on that lane, never two at once.</summary>
@@ -17,6 +18,7 @@ public interface IStorageScheduler
     IStorageLane AssignHousekeeping() => AssignBackground();
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStorageLane
 {
     /// <summary>Adds the participant to the next round. Scheduling it twice may result in one call or two. Any thread.</summary>
@@ -26,6 +28,7 @@ public interface IStorageLane
     void ScheduleAfter(IStorageParticipant participant, TimeSpan delay);
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStorageParticipant
 {
     /// <summary>Writes the buffered data without syncing. Never throws: the participant reports its own failures.</summary>

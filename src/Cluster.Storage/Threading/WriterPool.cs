@@ -5,6 +5,7 @@ namespace Cluster.Storage.Log;
 /// <summary>
 /// The writer threads of a node. Participants are assigned round-robin. Further threads, started on first use, run background work.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriterPool : IStorageScheduler, IDisposable
 {
     public const string BackgroundThreadName = "storage-background", HousekeepingThreadName = "storage-housekeeping";

@@ -5,6 +5,7 @@ using Cluster.Server.Http;
 namespace Cluster.Node.Http;
 
 /// <summary>Whether the node is ready, and if not, why.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeHealth
 {
     private volatile string? _notReadyBecause = "starting";

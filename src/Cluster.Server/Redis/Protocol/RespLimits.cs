@@ -1,6 +1,7 @@
 namespace Cluster.Node.Resp;
 
 /// <summary>Input limits. A client that exceeds one gets a protocol error and is disconnected.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RespLimits
 {
     /// <summary>One bulk string; also the limit of a value.</summary>

@@ -4,6 +4,7 @@ namespace Cluster.Actors.Shards;
 /// The arguments of a large batch, sent from the client's node to a voter before the batch is submitted. The reply, if any, is
 /// <see cref="ArgumentsHeld"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArgumentsAhead : IShardMessage
 {
     private int _sent;
@@ -38,12 +39,14 @@ public sealed class ArgumentsAhead : IShardMessage
 }
 
 /// <summary>The sender has the arguments of that write, in memory and for a while.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArgumentsHeld(SessionStamp stamp) : IShardMessage
 {
     public SessionStamp Stamp { get; } = stamp;
 }
 
 /// <summary>A record whose last bytes the receiver has already, among the arguments of the write that it belongs to.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RecordByReference(ReadOnlyMemory<byte> head, SessionStamp stamp, int offset, int length) : RecordBytes
 {
     /// <summary>The record up to the value.</summary>

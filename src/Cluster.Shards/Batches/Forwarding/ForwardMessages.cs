@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// batch and all later ones of its stream were not appended (<see cref="ForwardReceiver"/>). They may be sent again in order, in a new
 /// stream.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ForwardRequest(long stream, long number, long term, CommandBatch batch, bool withoutArguments = false) : IShardMessage
 {
     /// <summary>Increases with each stream, even across restarts, so that late duplicates are recognised.</summary>
@@ -42,6 +43,7 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
 }
 
 /// <summary>Append only: travels between nodes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ForwardOutcome : byte
 {
     /// <summary>Every command has its reply.</summary>
@@ -66,6 +68,7 @@ public enum ForwardOutcome : byte
 }
 
 /// <summary>The reply to one <see cref="ForwardRequest"/>, or the rejection of it and all later ones.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ForwardReply(long stream, long number, ForwardOutcome outcome, long term, Guid leader, CommandBatch? batch,
     ReadOnlyMemory<byte> replies) : IShardMessage
 {

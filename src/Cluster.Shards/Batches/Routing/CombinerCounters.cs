@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>What the combiners of a node have done since its start. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CombinerCounters
 {
     private long _combined;

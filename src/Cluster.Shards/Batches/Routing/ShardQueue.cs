@@ -7,6 +7,7 @@ namespace Cluster.Actors.Shards;
 /// The bounded queue in front of one shard: many connections put batches, the shard's actor on this node takes them.
 /// The actor is woken once per burst: by the put that finds no wake pending. Order is kept per putting thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
     private readonly Lock _gate = new();

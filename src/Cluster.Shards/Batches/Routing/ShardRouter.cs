@@ -8,6 +8,7 @@ namespace Cluster.Actors.Shards;
 /// The queues through which all commands enter shards. They live as long as the process, and a rebuilt ActorSystem attaches new actors.
 /// The shard decides whether a batch is served here or forwarded.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardRouter
 {
     private readonly Lock _gate = new();

@@ -4,6 +4,7 @@ using Cluster.Shards.Batches.Routing;
 namespace Cluster.Actors.Shards;
 
 /// <summary>The <see cref="WriteCombiner"/>s of a node, and the writes that they may take. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
 {
     private const int ArgumentBytesMax = 2048;

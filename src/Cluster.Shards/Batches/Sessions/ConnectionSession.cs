@@ -13,6 +13,7 @@ namespace Cluster.Actors.Shards;
 /// I3 A read is not evaluated again after a later write of its connection was answered, because it would see that write.
 /// Different shards may use it concurrently.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConnectionSession
 {
     private readonly Lock _growing = new();

@@ -5,6 +5,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>A write whose session and sequence number the client chose.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct NamedWrite(Guid Session, long Sequence)
 {
     private const int IdDigits = 32;

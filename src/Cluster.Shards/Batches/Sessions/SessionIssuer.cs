@@ -5,6 +5,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Actors.Shards;
 
 /// <summary>Issues and reads the ids of named sessions for the client protocol, which knows no clock of the storage.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionIssuer(HybridClock clock)
 {
     /// <summary>On a clock of its own, for a server without a cluster.</summary>

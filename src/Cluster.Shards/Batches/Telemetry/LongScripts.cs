@@ -5,9 +5,11 @@ using Cluster.Commands.Scripting;
 namespace Cluster.Actors.Shards;
 
 /// <param name="Command">The first arguments of the client's command, in printable form. Empty within a transaction.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LongScript(ScriptKind Kind, TimeSpan Duration, string[] Command);
 
 /// <summary>The scripts that run on this node's workers, for BUSY replies and FUNCTION STATS. Any thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LongScripts
 {
     private const int ShownArgumentsMax = 32;

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>What has happened to a shard's local replica since the node started. One writer (the shard's actor), any reader.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardCounters
 {
     private long _reads;

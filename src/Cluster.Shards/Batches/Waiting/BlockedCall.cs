@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>Why a wait ends before its timeout.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WaitEnd
 {
     None,
@@ -21,6 +22,7 @@ public enum WaitEnd
 /// </summary>
 /// <param name="timeoutMillis">0 for ever.</param>
 /// <param name="sibling">The same command's call at another shard. The public members cover it too.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCall? sibling = null, IWaitingClient? client = null)
     : IBatchOwner
 {

@@ -1,6 +1,7 @@
 namespace Cluster.Actors.Shards;
 
 /// <summary>The connection of a <see cref="BlockedCall"/>. The shard's actor calls it, so it must not wait.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IWaitingClient
 {
     /// <summary>Returns the error if the client may no longer run its command.</summary>

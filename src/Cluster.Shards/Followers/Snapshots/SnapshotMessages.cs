@@ -11,6 +11,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="position">The first missing byte.</param>
 /// <param name="receivedBytes">Bytes received in this stream. The source stays within a window of them.</param>
 /// <param name="commit">The receiver's commit LSN. Only a later snapshot is useful.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit) : IShardMessage
 {
     public long Stream { get; } = stream;
@@ -25,6 +26,7 @@ public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition
 }
 
 /// <summary>What a source says to a <see cref="SnapshotRequest"/>. The numbers are on the wire: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotOutcome : byte
 {
     /// <summary>The next chunk of the stream.</summary>
@@ -44,6 +46,7 @@ public enum SnapshotOutcome : byte
 }
 
 /// <summary>A snapshot chunk (docs/formats/snapshot.md), or the reason for none. It has the lowest priority on a link.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : IShardMessage
 {
     public long Stream { get; } = stream;

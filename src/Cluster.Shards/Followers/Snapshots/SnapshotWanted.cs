@@ -5,6 +5,7 @@ namespace Cluster.Actors.Shards;
 /// <summary>
 /// From the node's archiver: start a snapshot. A snapshot holds files, so it is disposed if the archiver has stopped waiting.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotWanted
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);

@@ -14,6 +14,7 @@ namespace Cluster.Actors.Shards;
 /// Invariant: no host attaches while an operation of an earlier one is in progress, so no completion reaches the wrong host.
 /// An operation ends only after its completion is posted.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LocalShard(LocalShardOptions options) : ILogListener
 {
     private readonly Lock _opening = new();

@@ -6,6 +6,7 @@ using Cluster.Storage.Threading;
 namespace Cluster.Actors.Shards;
 
 /// <summary>What a replica on this node is opened with.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LocalShardOptions
 {
     public required int Shard { get; init; }

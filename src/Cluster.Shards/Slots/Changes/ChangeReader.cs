@@ -6,6 +6,7 @@ namespace Cluster.Actors.Slots.Changes;
 
 /// <summary>Iterates in place over the key changes in committed records. It skips records that change no key.</summary>
 /// <param name="database">Null for all databases.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct ChangeReader(CommittedRecords records, int? database = 0)
 {
     private int _record;

@@ -17,6 +17,7 @@ namespace Cluster.Actors.Membership;
 /// B6 A node that has heard from a member of a cluster joins it. It makes and confirms no new proposal, nor while it waits for a seed.
 /// A crash leaves the state from before or after a save. <see cref="Tick"/> resends every message until it is obsolete.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BootstrapCore
 {
     /// <summary>How long a node counts as seen after its last message.</summary>

@@ -11,6 +11,7 @@ namespace Cluster.Actors.Membership;
 /// Layout, little-endian: u32 magic 'CLBS', u16 version, u16 0, u32 CRC32C of the rest, u32 length, body.
 /// It is replaced atomically (write, sync, rename, sync the folder). An unreadable file stops the node.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapStore
 {
     public const string FileName = "bootstrap.state";

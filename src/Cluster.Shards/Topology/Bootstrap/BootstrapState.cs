@@ -13,6 +13,7 @@ namespace Cluster.Actors.Membership;
 /// of that recovery and completes its part.
 /// </param>
 /// <param name="Recovering">The outcome of an unfinished unsafe recovery. The node cannot run until it is <see cref="Committed"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BootstrapState(
     Proposal? Stored,
     ImmutableArray<Guid> Refused,
@@ -83,6 +84,7 @@ public sealed record BootstrapState(
 }
 
 /// <summary>Durable storage for the state. Save returns once the state would survive a power failure, or throws.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBootstrapStore
 {
     BootstrapState Load();

@@ -3,6 +3,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Membership;
 
 /// <summary>How another node's lineage relates to this node's.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LineageRelation : byte
 {
     /// <summary>Same cluster and recovery. Only then are its pulls, votes, acknowledgements, forwards and heartbeats accepted.</summary>
@@ -31,6 +32,7 @@ public enum LineageRelation : byte
 /// </summary>
 /// <param name="Generation">0 if the cluster was never recovered.</param>
 /// <param name="Recovery">Empty in generation 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recovery)
 {
     public LineageRelation Judge(ClusterLineage other)

@@ -3,6 +3,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Membership;
 
 /// <summary>This node's identity and discovery settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DiscoverySettings
 {
     public required NodeEntry Self { get; init; }

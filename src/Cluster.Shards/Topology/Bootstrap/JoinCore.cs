@@ -4,6 +4,7 @@ using Cluster.Actors.Topology;
 namespace Cluster.Actors.Membership;
 
 /// <summary>The next step toward joining the Akka cluster.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JoinStep
 {
     Wait,
@@ -21,6 +22,7 @@ public enum JoinStep
     Rebuild,
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct JoinDecision(JoinStep Step, string Address, ImmutableArray<string> Ask);
 
 /// <summary>
@@ -32,6 +34,7 @@ public readonly record struct JoinDecision(JoinStep Step, string Address, Immuta
 /// J3 A node asks for grants only if it hears every node, or has heard a majority for <see cref="ListenMicros"/>.
 /// Nothing is durable. A forgotten grant can at worst create a second cluster, which <see cref="JoinStep.Rebuild"/> resolves.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JoinCore(NodeEntry self)
 {
     public const long GrantMicros = 30_000_000;

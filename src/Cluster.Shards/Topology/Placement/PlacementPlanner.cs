@@ -14,6 +14,7 @@ namespace Cluster.Actors.Topology.Placement;
 /// P4 Nothing is planned for a shard without a leader, because only a leader can relocate a replica.
 /// P5 A node without memory for a shard's keys gets its replica only if the replica needs a place and no other node has the memory.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementPlanner
 {
     /// <summary>Returns the relocations, most urgent first. It is empty if nothing can be improved beyond those in progress.</summary>

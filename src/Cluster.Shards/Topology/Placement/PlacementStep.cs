@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Topology.Placement;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PlacementStepKind : byte
 {
     /// <summary>Nothing to do, or a learner has to catch up first; the core makes it a voter then.</summary>
@@ -25,6 +26,7 @@ public enum PlacementStepKind : byte
 /// Invariant: a voter is removed only when all desired nodes vote, so the number of live voters never drops below both the old and the new
 /// count. If the plan changes midway, an unwanted learner is removed first.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
 {
     public static PlacementStep Next(ImmutableArray<Guid> desired, Configuration configuration, Guid self) =>

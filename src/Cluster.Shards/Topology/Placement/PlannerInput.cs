@@ -4,6 +4,7 @@ using Cluster.Shards.UnsafeRecovery;
 namespace Cluster.Actors.Topology.Placement;
 
 /// <summary>A node's availability for placement.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeAvailability : byte
 {
     /// <summary>Listed but has not reported yet. It gets no replicas and does not count toward the replica target.</summary>
@@ -25,6 +26,7 @@ public enum NodeAvailability : byte
 }
 
 /// <param name="Region">May be empty. Nodes without a region count as one region.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing)
 {
     /// <summary>The memory that it has to spare for the keys of further replicas. Null if it has not reported any.</summary>
@@ -34,6 +36,7 @@ public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailabili
 /// <summary>A shard's desired placement and its reported members.</summary>
 /// <param name="Desired">The desired nodes, preferred leader first.</param>
 /// <param name="Leader">Null if no leader is known. Nothing is then planned for the shard.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlannedShard(
     int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
 {
@@ -60,8 +63,10 @@ public sealed record PlannedShard(
 
 /// <param name="Replicas">`cluster.replicas`, which the node count caps.</param>
 /// <param name="MovesPerNode">The maximum number of concurrent moves to or from one node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, ImmutableArray<PlannedShard> Shards, int Replicas, int MovesPerNode);
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MoveReason : byte
 {
     /// <summary>A node is gone.</summary>
@@ -87,4 +92,5 @@ public enum MoveReason : byte
 }
 
 /// <summary>Sets a shard's desired placement.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlacementMove(int Shard, ImmutableArray<Guid> Desired, MoveReason Reason);

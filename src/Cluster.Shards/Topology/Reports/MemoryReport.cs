@@ -12,6 +12,7 @@ namespace Cluster.Actors.Topology;
 /// </param>
 /// <param name="DiskRoom">The free bytes of its disk above the level at which writes resume. The maximum if unknown.</param>
 /// <param name="UsedDatabases">For each such shard with keys outside database 0: its number times 65,536, plus a bit per database.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemoryReport(
     long KeyBytesMax, long KeyRoom, long CommandBytesMax, long WorkBytes, ImmutableArray<long> Sizes = default,
     long DiskRoom = long.MaxValue, ImmutableArray<int> UsedDatabases = default)

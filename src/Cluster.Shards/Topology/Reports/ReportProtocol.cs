@@ -7,6 +7,7 @@ namespace Cluster.Actors.Topology;
 
 /// <summary>A shard as its leader reports it. If <paramref name="Leads"/> is false, the node no longer leads it.</summary>
 /// <param name="Learners">Includes a voter whose removal is not committed yet.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners);
 
 /// <summary>
@@ -23,6 +24,7 @@ public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<G
 /// <param name="Unheard">The nodes whose reports do not reach it.</param>
 /// <param name="Memory">Null for a build without a memory budget.</param>
 /// <param name="Slots">Null for a build whose slot managers exchange nothing.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
     FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First, int Penalty = -1, ImmutableArray<Guid> Unheard = default,
@@ -46,4 +48,5 @@ public sealed record NodeReport(
 }
 
 /// <summary>Requests a full <see cref="NodeReport"/> after a missed one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeReportRequest : IControlMessage;

@@ -6,9 +6,11 @@ namespace Cluster.Storage.Keys;
 /// <param name="Hash">The key's identity within the open store.</param>
 /// <param name="Location">The value's location at lookup time. A merge may move it.</param>
 /// <param name="ExpiresAt">µs since 1970.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ExpiredKey(KeyHash Hash, ValueLocation Location, long ExpiresAt);
 
 /// <summary>A position in expiry order; the default is the start. Stays valid when keys are added or removed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ExpiryCursor
 {
     private readonly bool _started;

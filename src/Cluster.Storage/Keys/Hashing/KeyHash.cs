@@ -6,6 +6,7 @@ namespace Cluster.Storage.Keys;
 /// The 128-bit keyed hash that identifies a key within a shard. The directory and the overlay treat colliding keys as one. A collision is
 /// detected only when a value is read and the stored key is compared.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KeyHash(ulong Low, ulong High)
 {
     internal const ulong SystemBit = 1UL << 63;

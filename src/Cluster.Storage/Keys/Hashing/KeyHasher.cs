@@ -5,6 +5,7 @@ using Cluster.Storage.Keys.Spaces;
 namespace Cluster.Storage.Keys;
 
 /// <summary>Computes a <see cref="KeyHash"/>. Thread-safe and allocation-free.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class KeyHasher
 {
     public KeyHash Hash(ReadOnlySpan<byte> key)
@@ -27,6 +28,7 @@ public abstract class KeyHasher
     }
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SipKeyHasher(ulong secret0, ulong secret1) : KeyHasher
 {
     protected override KeyHash Compute(ReadOnlySpan<byte> key) => SipHash.Hash128(secret0, secret1, key);

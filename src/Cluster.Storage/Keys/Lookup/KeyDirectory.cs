@@ -22,6 +22,7 @@ namespace Cluster.Storage.Keys;
 ///   and retries if the key's bucket has changed.
 /// I3 <see cref="Clear"/> publishes an empty table. The old one never changes again.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed unsafe class KeyDirectory : IDisposable
 {
     // Entries per page on average: small enough that growing a page copies about a kilobyte, large enough that page header,

@@ -8,6 +8,7 @@ namespace Cluster.Storage.Keys;
 /// The keys of one interval of the scan order at one moment. Their files are pinned until the page is disposed, so later writes and
 /// merges do not change it. Any thread, one at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScanPage : IDisposable
 {
     /// <summary>How many keys a page may hold beyond the requested count. More than one bucket holds.</summary>

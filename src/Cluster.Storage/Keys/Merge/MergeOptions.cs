@@ -1,6 +1,7 @@
 namespace Cluster.Storage;
 
 /// <summary>When and how fast a shard's garbage is collected.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MergeOptions
 {
     /// <summary>False: nothing is merged, so nothing is released either.</summary>

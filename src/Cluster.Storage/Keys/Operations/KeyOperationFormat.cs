@@ -1,5 +1,6 @@
 namespace Cluster.Storage.Keys;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum KeyOperationKind : byte
 {
     Put = 1,
@@ -11,6 +12,7 @@ public enum KeyOperationKind : byte
 /// 0 u8 kind, 1 u8 flags (bit 0: expiry), 2 u8 tag, 3 u8 database, 4 u32 key length, 8 u32 value length,
 /// [12 i64 expires at µs], key, value.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyOperationFormat
 {
     public const int KindOffset = 0;

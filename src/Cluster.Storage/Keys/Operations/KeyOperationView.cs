@@ -4,6 +4,7 @@ using Cluster.Storage.Keys.Spaces;
 namespace Cluster.Storage.Keys;
 
 /// <summary>Reads one encoded key operation in place.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct KeyOperationView
 {
     private readonly ReadOnlySpan<byte> _bytes;

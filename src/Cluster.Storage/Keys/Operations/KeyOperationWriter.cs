@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 namespace Cluster.Storage.Keys;
 
 /// <summary>Encodes key operations one after the other into a record's payload.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyOperationWriter
 {
     public static long Length(int keyLength, int valueLength, long expiresAt) =>

@@ -17,6 +17,7 @@ namespace Cluster.Storage.Keys;
 /// nothing is ever invalidated: after a write, a truncation or a snapshot the lookups simply name other locations or another store.
 /// S26: a page's copy that carries its store's <see cref="KeyState.CacheGeneration"/> is its newest value, and needs no lookup.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CollectionCache
 {
     /// <summary>The limit for a key and its value together. A larger one gains little from a saved system call.</summary>

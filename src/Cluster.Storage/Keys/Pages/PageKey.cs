@@ -10,6 +10,7 @@ namespace Cluster.Storage.Keys;
 /// and flushed like any key. They are not counted or scanned. One with an expiry time is a timer, which stays when that has come.
 /// </summary>
 [InlineArray(Bytes)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct PageKey
 {
     public const int Bytes = 24;

@@ -17,6 +17,7 @@ namespace Cluster.Storage.Keys;
 /// I3 A key's pending state is its newest entry, unless a whole-shard mark is newer.
 /// Recovery rebuilds the overlay from the records after the commit LSN.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PendingOverlay
 {
     private readonly PendingQueue _entries;

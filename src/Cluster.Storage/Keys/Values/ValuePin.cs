@@ -8,6 +8,7 @@ namespace Cluster.Storage.Keys;
 /// Keeps a value readable until disposed, even if its record is superseded, merged or released. Only a truncation can remove it, and never
 /// if it is committed. Any thread, one at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ValuePin : IDisposable
 {
     private readonly ShardLog _log;

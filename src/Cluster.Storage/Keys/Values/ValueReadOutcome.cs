@@ -1,5 +1,6 @@
 namespace Cluster.Storage.Keys;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ValueReadOutcome
 {
     /// <summary>The key matches and its value was copied.</summary>

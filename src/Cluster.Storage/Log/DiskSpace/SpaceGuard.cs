@@ -10,6 +10,7 @@ namespace Cluster.Storage.Log;
 /// I1 A shortage ends only when free space reaches the high watermark plus the amount needed to refill the reserve.
 /// I2 The last quarter of the reserve is only for the node state file, so a full disk never prevents a vote.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SpaceGuard : IStorageParticipant, IDisposable
 {
     public const string ReserveFileName = "space.reserve";

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>Free space thresholds, in bytes available to an unprivileged process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SpaceLimits
 {
     /// <summary>

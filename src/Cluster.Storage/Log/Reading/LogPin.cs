@@ -6,6 +6,7 @@ namespace Cluster.Storage.Log;
 /// Protects the records after an LSN from <see cref="ShardLog.ReleaseBelow"/> until the pin is disposed, or revoked for exceeding its
 /// limit. Pins do not survive a restart. Any thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogPin : IDisposable
 {
     private readonly LogPins _pins;

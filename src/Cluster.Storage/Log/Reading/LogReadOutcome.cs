@@ -1,5 +1,6 @@
 namespace Cluster.Storage.Log;
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LogReadOutcome
 {
     /// <summary>The slice holds at least one record.</summary>

@@ -7,6 +7,7 @@ namespace Cluster.Storage.Log;
 /// Consecutive complete records of one shard in one or more memory ranges; no record spans two ranges. The slice references the log buffer
 /// without copying and keeps it alive, so dispose it exactly once. Any thread, one at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogSlice : IDisposable
 {
     private readonly List<WalChunk> _chunks;

@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>Receives every valid record when a log opens, in LSN order, on the opening thread.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRecordReplay
 {
     /// <summary>

@@ -4,6 +4,7 @@ namespace Cluster.Storage.Log;
 /// Describes a log prefix, up to <see cref="Through"/>, that the caller has loaded from elsewhere. Its records are not replayed, and
 /// segments entirely within it may be missing.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogFloor
 {
     public required Lsn Through { get; init; }

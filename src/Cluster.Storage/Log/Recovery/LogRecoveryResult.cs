@@ -1,6 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>The result of opening a log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogRecoveryResult
 {
     /// <summary>The folder was newly created.</summary>

@@ -7,6 +7,7 @@ namespace Cluster.Storage.Log;
 /// The 64 bytes before each batch of records in a segment (docs/formats/segment.md). No record length can equal <see cref="Magic"/>, so the
 /// first four bytes distinguish a header from a record.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct BatchHeader
 {
     /// <summary>"CLB1". Above <see cref="RecordFormat.RecordBytesMax"/>.</summary>

@@ -5,6 +5,7 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Storage.Log;
 
 /// <summary>The first 128 bytes of a segment file (docs/formats/segment.md).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SegmentHeader(
     int Shard,
     ulong SegmentId,

@@ -8,6 +8,7 @@ namespace Cluster.Storage.Log;
 /// copies nothing and is as fast as appending a small record. It is not part of the log until <see cref="ShardStore.AppendPrepared"/> and
 /// can be discarded at any time before. Owner only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PreparedRecord : IDisposable
 {
     private readonly ulong _digestBefore;

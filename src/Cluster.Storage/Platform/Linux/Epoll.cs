@@ -7,6 +7,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>Linux's epoll, edge-triggered, with an eventfd that ends a wait. One thread waits, and any thread may wake it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed unsafe partial class Epoll : IDisposable, IPoller
 {
     public const uint Readable = 0x1;

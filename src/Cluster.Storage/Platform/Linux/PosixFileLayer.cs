@@ -6,6 +6,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Cluster.Storage.Files;
 
 /// <summary>The Linux form's files. What it creates is accessible to its owner only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PosixFileLayer : IFileLayer, ISystemFiles
 {
     /// <exception cref="PlatformNotSupportedException">The flags of <see cref="Libc"/> mean something else on this system.</exception>

@@ -13,6 +13,9 @@ internal sealed record ImportOptions(DatabaseMap Map, ImportLog Log, Cancellatio
 
     public bool Scans { get; init; }
 
+    /// <summary>The most keys per second that a scan reads. Null for no limit.</summary>
+    public int? ScanRate { get; init; }
+
     /// <summary>Commands that combine keys of several shards make the exit code 1.</summary>
     public bool IsStrict { get; init; }
 

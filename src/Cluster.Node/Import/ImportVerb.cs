@@ -22,6 +22,12 @@ internal sealed class ImportVerb
     private readonly Option<string[]> _only = Many("--only-db", "N", "Takes only this database of the source; may be repeated.");
     private readonly Option<string[]> _match = Many("--match", "PATTERN", "Takes only keys like 'user:*'; may be repeated.");
     private readonly Option<bool> _scan = Flag("--scan", "Reads a server by SCAN and DUMP, even if it allows PSYNC.");
+    private readonly Option<int?> _scanRate = new("--scan-rate")
+    {
+        Description = "The most keys per second that a scan reads. Each key costs the source three or four commands.",
+        HelpName = "KEYS",
+    };
+
     private readonly Option<bool> _strict = Flag("--strict", "Fails if the source's commands combine keys of different shards.");
     private readonly Option<bool> _dryRun = Flag("--dry-run", "Writes nothing, and names what cannot come.");
     private readonly Option<bool> _replace = Flag("--replace", "Replaces existing keys and libraries by those of an RDB file.");
@@ -52,19 +58,25 @@ internal sealed class ImportVerb
         var (masters, keys) = (servers.FirstMasters(), comparison?.Source ?? new KeySink());
         comparison?.AllowsLaterExpiry = Array.Exists(masters, master => master.SendsRelativeTimes);
         SourceNode[] unread = [.. masters.SkipWhile(master => !options.Scans && TryCopy(master))];
-        if (unread is []) return;
-        using var scan = new SourceScan(servers.Address, options);
-        var libraries = scan.Libraries(unread, found) ?? [];
-        libraries.ForEach(keys.AddLibrary);
-        found.Libraries += libraries.Count;
-        foreach (var key in unread.SelectMany(master => scan.Keys(master, found)))
-        {
-            comparison?.AllowsLaterExpiry |= !scan.HasExactTimes;
-            scan.TryPass(key, keys, found);
-        }
+        if (unread is not []) Scan();
 
+        // This also counts the source's evictions. It may have closed idle connections meanwhile.
         servers.Dispose();
-        SourceServers.CheckSame(masters, servers.Masters());
+        var later = servers.Masters();
+        if (unread is not []) SourceServers.CheckSame(masters, later);
+
+        void Scan()
+        {
+            using var scan = new SourceScan(servers.Address, options);
+            var libraries = scan.Libraries(unread, found) ?? [];
+            libraries.ForEach(keys.AddLibrary);
+            found.Libraries += libraries.Count;
+            foreach (var key in unread.SelectMany(master => scan.Keys(master, found)))
+            {
+                comparison?.AllowsLaterExpiry |= !scan.HasExactTimes;
+                scan.TryPass(key, keys, found);
+            }
+        }
 
         bool TryCopy(SourceNode master)
         {
@@ -121,7 +133,8 @@ internal sealed class ImportVerb
     {
         var command = new Command("import", "Brings in the data of Redis or Valkey, from its files or while it runs.")
         {
-            _source, _into, _databases, _only, _match, _dryRun, _replace, _flush, _partial, _follow, _scan, _strict, _verify, _finish,
+            _source, _into, _databases, _only, _match, _dryRun, _replace, _flush, _partial, _follow, _scan, _scanRate, _strict, _verify,
+            _finish,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -147,18 +160,31 @@ internal sealed class ImportVerb
         var options = new ImportOptions(new DatabaseMap(parsed.GetValue(_databases)!) { Selection = selection }, log, stop)
         {
             Replaces = parsed.GetValue(_replace), Flushes = parsed.GetValue(_flush), IsPartial = parsed.GetValue(_partial),
-            Scans = parsed.GetValue(_scan), IsStrict = parsed.GetValue(_strict),
+            Scans = parsed.GetValue(_scan), ScanRate = parsed.GetValue(_scanRate), IsStrict = parsed.GetValue(_strict),
         };
+        if (options.ScanRate < 1) throw new NodeRefusedException($"--scan-rate needs at least 1 key per second, got {options.ScanRate}");
         var (source, follows, verifies) = (parsed.GetValue(_source), parsed.GetValue(_follow), parsed.GetValue(_verify));
         if (parsed.GetValue(_finish) ? source is not null || verifies || parsed.GetValue(_dryRun) || !selection.IsAll : source is null)
             throw new NodeRefusedException("name a file, a folder or redis://HOST:PORT to import. --finish takes nothing but --into");
-        using var servers = source?.Contains("://") == true ? new SourceServers(new SourceAddress(source.Trim())) : null;
-        if ((follows || options.Scans) && servers is null)
-            throw new NodeRefusedException($"{(follows ? "--follow" : "--scan")} needs a running server: redis://HOST:PORT");
+        using var servers = source?.Contains("://") == true ? new SourceServers(new SourceAddress(source.Trim()), log) : null;
+        string? ofServers = follows ? "--follow" : options.Scans ? "--scan" : options.ScanRate is null ? null : "--scan-rate";
+        if (ofServers is not null && servers is null)
+            throw new NodeRefusedException($"{ofServers} needs a running server: redis://HOST:PORT");
+
+        bool isSound = Run(parsed, source, servers, options);
+        if (servers is not { Evictions.Count: > 0 and var evicted }) return isSound;
+        string advice = options.IsPartial ? "" : ". Raise its maxmemory, or accept that with --partial";
+        log.Say($"the source has evicted {evicted} keys while it was read{advice}");
+        return isSound && options.IsPartial;
+    }
+
+    private bool Run(ParseResult parsed, string? source, SourceServers? servers, ImportOptions options)
+    {
+        var (follows, verifies) = (parsed.GetValue(_follow), parsed.GetValue(_verify));
         if (parsed.GetValue(_dryRun) && parsed.GetValue(_into) is null) return DryRun(source!, servers, options);
 
         string into = parsed.GetValue(_into) ?? throw new NodeRefusedException("--into HOST:PORT must name a node of the cluster");
-        var cluster = new TargetCluster(into, "--into", log, stop);
+        var cluster = new TargetCluster(into, "--into", options.Log, options.Stop);
         if (follows || !verifies) options = options with { Shards = TargetShard.MapOf(TargetShard.FindAll(cluster)) };
         if (parsed.GetValue(_dryRun)) return DryRun(source!, servers, options);
         bool objects = false;

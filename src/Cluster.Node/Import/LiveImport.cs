@@ -54,6 +54,7 @@ internal sealed class LiveImport(SourceServers source, TargetCluster cluster, Im
         using var mirror = new ScanMirror(source, claim, options);
         _scans = options.Scans || claim.Record.Layout == ScanMirror.Layout;
         HasBegun = claim.Record.Source is not null;
+        source.Evictions.Resume(claim.Record.EvictedAtStart);
         for (string? failure = null; !claim.Record.IsFinishing; options.Stop.WaitHandle.WaitOne(RoundMillis))
         {
             try
@@ -109,8 +110,9 @@ internal sealed class LiveImport(SourceServers source, TargetCluster cluster, Im
         bool hasKeys = claim.OwnedDatabases.Any(database => reader.Scan(database).Any());
         claim.Finish();
         options.Map.Selection.CheckFound(hasKeys);
-        options.Log.Say("the move is finished"
-            + (Objection is null ? ": clients can switch now" : $", but do not switch yet: {Objection}"));
+        if (Objection is not null) options.Log.Say($"the move is finished, but do not switch yet: {Objection}");
+        else if (source.Evictions.Count > 0 && !options.IsPartial) options.Log.Say("the move is finished, but keys are missing");
+        else options.Log.Say("the move is finished: clients can switch now");
     }
 
     /// <summary>
@@ -215,7 +217,7 @@ internal sealed class LiveImport(SourceServers source, TargetCluster cluster, Im
             throw new ImportException($"{stale}, after {CopiesMax} copies. See the source's log and its client-output-buffer-limit");
         int[] databases = AskForCopies(claim, masters);
         HasBegun = true;
-        claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), databases);
+        claim.BeginCopy(source.Address.Seed, SourceServers.LayoutOf(masters), databases, source.Evictions.AtStart);
         _lanes.ForEach(lane => lane.ForgetPositions());
         _hasCopied = true;
         options.Log.Say(record.Source is null ? $"copying {string.Join(", ", masters.Select(m => m.Address))}" : $"copying again: {stale}");

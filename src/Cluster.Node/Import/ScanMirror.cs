@@ -29,7 +29,7 @@ internal sealed class ScanMirror(SourceServers source, ImportClaim claim, Import
         claim.CheckCopy(used);
         claim.Take();
         CheckHistory(masters);
-        claim.BeginCopy(source.Address.Seed, Layout, used, keepsOwned: true);
+        claim.BeginCopy(source.Address.Seed, Layout, used, source.Evictions.AtStart, keepsOwned: true);
         Advance(masters);
         _lane = new Lane(claim, ImportCommands.SealCell - 1);
         options.Log.Say("copying by SCAN and DUMP: each key is of its own moment, until a pass over all keys finds no change");

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Cluster.Commands.Scripting;
 using Cluster.Storage.Keys;
 
@@ -13,10 +14,15 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
 {
     private const int PageKeys = 200, DatabasesMax = 1 << 16, PayloadBytesMax = 1 << 30;
 
+    /// <summary>A connection that breaks so often at one key is dropped by the source, and not by the network.</summary>
+    private const int BreaksMax = 3;
+
+    private readonly DumpWindows _windows = new(options.Log);
+    private readonly Dictionary<(ulong, ulong), int> _breaks = [];
     private readonly DumpReader _values = new(keys: null);
     private readonly ByteBuffer _text = new();
     private readonly MemoryStream _payload = new();
-    private long _clockOffset;
+    private long _clockOffset, _nextPageAt;
 
     /// <summary>False without PEXPIRETIME. An expiry time is then the sum of TIME and PTTL.</summary>
     public bool HasExactTimes { get; private set; } = true;
@@ -64,14 +70,18 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
             HashSet<(ulong, ulong)> seen = [];
             for (string? cursor = null; cursor != "0" && !(samples && seen.Count > 0);)
             {
-                options.Stop.ThrowIfCancellationRequested();
-                var page = Checked(master, channel.Ask("SCAN", cursor ?? "0", "COUNT", PageKeys));
+                AwaitTurn();
+                var page = Checked(master, channel.Ask("SCAN", cursor ?? "0", "COUNT", Math.Min(PageKeys, options.ScanRate ?? PageKeys)));
                 cursor = page[0].Text;
+                if (options.ScanRate is { } rate) _nextPageAt = Environment.TickCount64 + 1000L * Math.Max(1, page[1].Items!.Count) / rate;
                 var names = page[1].Items!.ConvertAll(name => name.Bytes).FindAll(name =>
                     options.Map.Selection.Matches(name) && slots?[HashSlot.Of(name)] != false && seen.Add(ValueDigest.OfName(0, name)));
-                channel.Write(names.SelectMany(RequestsFor));
-                for (int i = 0; i < names.Count; i++)
-                    if (ReadKey(channel.Input, master, database, names[i], HasClock(i), found) is { } key) yield return key;
+                foreach (var window in _windows.Of(names, channel))
+                {
+                    channel.Write(window.SelectMany(RequestsFor));
+                    for (int i = 0; i < window.Count; i++)
+                        if (ReadOrGiveUp(channel.Input, master, database, window[i], HasClock(i), found) is { } key) yield return key;
+                }
             }
         }
     }
@@ -105,6 +115,9 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
     private static RespReply Checked(SourceNode master, RespReply reply) =>
         reply.IsError ? throw SourceAddress.Refusal(master.Address, reply.Text) : reply;
 
+    private static bool IsClosedByPeer(IOException failure) =>
+        failure is EndOfStreamException or { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionReset } };
+
     /// <summary>Without INFO it tries one number after the other.</summary>
     private IEnumerable<long> SelectEach(RespChannel channel, SourceNode master)
     {
@@ -122,6 +135,14 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
         }
     }
 
+    /// <summary>Keeps to --scan-rate.</summary>
+    private void AwaitTurn()
+    {
+        long wait = _nextPageAt - Environment.TickCount64;
+        if (wait > 0) options.Stop.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(wait));
+        options.Stop.ThrowIfCancellationRequested();
+    }
+
     private bool HasClock(int index) => index == 0 || !HasExactTimes;
 
     private IEnumerable<byte[]> RequestsFor(byte[] name, int index)
@@ -129,6 +150,24 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
         if (HasClock(index)) yield return RespChannel.Encode(["TIME"]);
         yield return RespChannel.Encode([HasExactTimes ? "PEXPIRETIME" : "PTTL", name]);
         yield return RespChannel.Encode(["DUMP", name]);
+    }
+
+    private ScannedKey? ReadOrGiveUp(ByteSource input, SourceNode master, long database, byte[] name, bool hasClock, Inventory found)
+    {
+        try
+        {
+            var key = ReadKey(input, master, database, name, hasClock, found);
+            if (_breaks.Count > 0) _breaks.Remove(ValueDigest.OfName((int)database, name));
+            return key;
+        }
+        catch (IOException e) when (IsClosedByPeer(e))
+        {
+            var id = ValueDigest.OfName((int)database, name);
+            _breaks[id] = _breaks.GetValueOrDefault(id) + 1;
+            string cause = $"{master.Address} closes the connection instead of sending {ImportException.Quote(name)}";
+            if (_breaks[id] < BreaksMax) throw new IOException(cause, e);
+            throw new ImportException($"{cause}. Raise its maxmemory-clients, or its client-output-buffer-limit for normal clients");
+        }
     }
 
     /// <summary>Null if it is gone, or cannot come.</summary>

@@ -37,12 +37,15 @@ internal sealed record SourceNode(string Address, string Slots, Dictionary<strin
 }
 
 /// <summary>Finds a source's masters, and asks them how far they are. One thread at a time.</summary>
-internal sealed class SourceServers(SourceAddress address) : IDisposable
+internal sealed class SourceServers(SourceAddress address, ImportLog log) : IDisposable
 {
     private readonly Dictionary<string, RespChannel> _channels = [];
     private string[] _known = [address.Seed];
 
     public SourceAddress Address => address;
+
+    /// <summary>Between the first and the latest call of <see cref="Masters"/>.</summary>
+    public SourceEvictions Evictions { get; } = new(log);
 
     /// <summary>It changes when hash slots move, but not in a failover.</summary>
     public static string LayoutOf(SourceNode[] masters) =>
@@ -74,14 +77,9 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     {
         try
         {
-            var first = InfoOf(_known[0]);
-            if (first.ContainsKey("sentinel_masters"))
-                throw new ImportException($"{_known[0]} is a sentinel: name its master or a replica");
-            if (!IsCluster(_known[0], first)) return [new SourceNode(_known[0], "", first)];
-            var nodes = NodesOf(_known[0]);
-            _known = [.. _known.Union(nodes.SelectMany(AddressesOf))];
-            var masters = nodes.Where(node => node.Length > 8).Select(MasterOf).OrderBy(node => node.Slots, StringComparer.Ordinal);
-            return masters.ToArray() is [_, ..] some ? some : throw new IOException("no node has hash slots");
+            var masters = FindMasters();
+            Evictions.Observe(masters);
+            return masters;
         }
         catch (IOException)
         {
@@ -95,6 +93,17 @@ internal sealed class SourceServers(SourceAddress address) : IDisposable
     {
         foreach (var channel in _channels.Values) channel.Dispose();
         _channels.Clear();
+    }
+
+    private SourceNode[] FindMasters()
+    {
+        var first = InfoOf(_known[0]);
+        if (first.ContainsKey("sentinel_masters")) throw new ImportException($"{_known[0]} is a sentinel: name its master or a replica");
+        if (!IsCluster(_known[0], first)) return [new SourceNode(_known[0], "", first)];
+        var nodes = NodesOf(_known[0]);
+        _known = [.. _known.Union(nodes.SelectMany(AddressesOf))];
+        var masters = nodes.Where(node => node.Length > 8).Select(MasterOf).OrderBy(node => node.Slots, StringComparer.Ordinal);
+        return masters.ToArray() is [_, ..] some ? some : throw new IOException("no node has hash slots");
     }
 
     /// <summary>Only a node itself shows that one of its slots is moving.</summary>

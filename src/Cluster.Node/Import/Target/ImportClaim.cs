@@ -11,6 +11,10 @@ internal readonly record struct ImportRecord(string? Source, string? Map, string
     /// <summary>The first finding of <see cref="CombinedKeys"/>, for the importer that finishes the move.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Objection { get; init; }
+
+    /// <summary>See <see cref="SourceEvictions.AtStart"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? EvictedAtStart { get; init; }
 }
 
 /// <summary>
@@ -88,11 +92,14 @@ internal sealed class ImportClaim : IDisposable
     /// <summary>Voids all positions, and then empties what the import owns.</summary>
     /// <param name="databases">Those that the source is known to use.</param>
     /// <param name="keepsOwned">The caller replaces or deletes every key that an earlier copy has left.</param>
-    public void BeginCopy(string source, string layout, IEnumerable<int> databases, bool keepsOwned = false)
+    public void BeginCopy(string source, string layout, IEnumerable<int> databases, long? evictedAtStart = null, bool keepsOwned = false)
     {
         int owned = _owned, kept = keepsOwned ? owned : 0;
         foreach (int database in databases) owned |= BitOfFree(database);
-        Store(new ImportRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false) { Objection = Record.Objection });
+        Store(new ImportRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false)
+        {
+            Objection = Record.Objection, EvictedAtStart = evictedAtStart,
+        });
         Clear(Enumerable.Range(0, Functions + 1).Where(database => (owned & ~kept & (1 << database)) != 0));
     }
 

@@ -14,7 +14,6 @@ using Cluster.Scenarios.Harness;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Client;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Tests.Archive;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -108,7 +107,7 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         Assert.Equal(1, await local.ExitCodeAsync());
     }
 
-    [Fact, Trait("Tier", "3")]
+    [Fact, Trait("Tier", "3"), Trait("Needs", "wine")]
     public async Task They_pass_under_Wine_and_their_folders_move_both_ways()
     {
         Assert.Equal(1, await RunApplicationAsync());

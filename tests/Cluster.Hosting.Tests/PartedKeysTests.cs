@@ -43,7 +43,7 @@ public sealed class PartedKeysTests
         $@"--force; {keys}; the client is 127.0.0.1:\d+ name=mailer$",
         await RepeatDuringMoveAsync("2 RATE 1b", "CLIENT SETNAME mailer", command));
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Commands_whose_keys_stay_together_let_it_finish() => Assert.Contains("state=finished", await RepeatDuringMoveAsync(
         "2", "SORT b BY nosort GET {b}*", "SELECT 1", "MOVE a 2", "MULTI", "DBSIZE", "EXEC", "EVAL \"return #redis.call('KEYS', '*')\" 0",
         "SELECT 0", "MULTI", "SET a 1", "EVAL \"return(redis.call('EXISTS','{a}x'))\" 0", "EXEC"));

@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
-using Cluster.Storage.Tests.Archive;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -44,7 +43,7 @@ public class PlatformTests
         ["WakePrivate"] = "FUTEX_WAKE_PRIVATE",
     };
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "clang")]
     public void Constants_structures_and_signatures_match_the_headers_of_x64_and_arm64()
     {
         foreach (var (processor, target) in new[] { (Architecture.X64, "x86_64-linux-gnu"), (Architecture.Arm64, "aarch64-linux-gnu") })

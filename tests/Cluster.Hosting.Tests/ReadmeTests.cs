@@ -1,12 +1,11 @@
 using System.Text.RegularExpressions;
 using Cluster.Node.Tests;
-using Cluster.Scenarios;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Hosting.Tests;
 
-[Collection(nameof(Alone))]
+[Collection(nameof(WholeProcess))]
 public class ReadmeTests(ITestOutputHelper log)
 {
     /// <summary>.ci/install runs it.</summary>
@@ -23,7 +22,7 @@ public class ReadmeTests(ITestOutputHelper log)
 
     private static readonly string Readme = Repository.Text(Clone ?? Repository.Root, "README.md");
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "redis")]
     public async Task Every_command_prints_what_the_readme_shows()
     {
         using var folder = new TemporaryFolder();

@@ -23,7 +23,7 @@ public sealed class AwsCredentialTests : IDisposable
 
     public void Dispose() => _home.Dispose();
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(null, "web identity, S3")]
     [InlineData("web", "web identity, S3")]
     [InlineData("role", "role, S3")]
@@ -35,7 +35,7 @@ public sealed class AwsCredentialTests : IDisposable
         Assert.Equal(calls, string.Join(", ", _calls.Distinct()));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "2")]
     [InlineData(null)]
     [InlineData("role")]
     [InlineData("sso")]

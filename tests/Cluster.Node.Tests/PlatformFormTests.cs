@@ -27,7 +27,7 @@ public sealed class PlatformFormTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Buckets_get_folders_that_every_system_keeps_apart()
     {
         using var data = new TemporaryFolder();

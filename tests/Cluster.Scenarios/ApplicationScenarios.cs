@@ -9,7 +9,7 @@ namespace Cluster.Scenarios;
 /// Software written for Redis, all at once on three nodes. Each application writes through the first node, and reads or runs its jobs
 /// through the second.
 /// </summary>
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Trait("Needs", "applications")]
 public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
 {
     private const int NumbersPerFault = 100_000;

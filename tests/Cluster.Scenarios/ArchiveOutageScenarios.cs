@@ -1,5 +1,5 @@
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -15,6 +15,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
     [Fact]
     [Trait("Guarantee", "G45")]
+    [Trait("Needs", "s3rver")]
     public async Task No_record_is_lost_while_a_bucket_rejects_uploads_or_is_unreachable()
     {
         using var server = new S3Server();

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3")]
 public class CacheScenarios
 {
     private const int Bound = 1 << 20;
@@ -37,6 +37,7 @@ public class CacheScenarios
     }
 
     [Fact]
+    [Trait("Needs", "redis redis-exporter")]
     public async Task Redis_cli_finds_the_hot_key_and_the_exporter_has_every_metric_of_its_dashboard()
     {
         string package = Environment.GetEnvironmentVariable("CLUSTER_REDIS_EXPORTER") + "/usr";

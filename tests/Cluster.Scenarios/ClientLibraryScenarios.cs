@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>The usual client libraries, all at once on three nodes. Plain clients connect to the first node.</summary>
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Trait("Needs", "clients redis")]
 public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposable
 {
     /// <summary>The interpreter that sees the system's packages.</summary>

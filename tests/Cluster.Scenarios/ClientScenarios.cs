@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Malicious and faulty clients must neither stop the node nor disturb other clients.</summary>
-[Collection(SharedClusterUsers.Name)]
-public class ClientScenarios(SharedCluster shared, ITestOutputHelper output)
+[Collection(PatientClusterUsers.Name)]
+public class ClientScenarios(PatientCluster shared, ITestOutputHelper output)
 {
     [Fact]
     [Trait("Guarantee", "G11")]

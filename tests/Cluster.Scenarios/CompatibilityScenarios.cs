@@ -1,6 +1,5 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Import;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
@@ -8,17 +7,12 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Behaviour that clients know from Redis.</summary>
-[Collection(SharedClusterUsers.Name)]
-public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper output)
+[Collection(PatientClusterUsers.Name)]
+public class CompatibilityScenarios(PatientCluster shared, ITestOutputHelper output)
 {
-    [Fact, Trait("Tier", "2")]
-    public async Task Random_commands_get_the_replies_of_Redis()
+    [Fact, Trait("Tier", "2"), Trait("Needs", "redis")]
+    public Task Random_commands_get_the_replies_of_Redis() => shared.RunAsync(output, async cluster =>
     {
-        // No leader may change: that would end a WATCH.
-        using var cluster = new ThreeNodes(
-            "cluster.election-timeout=5s", "cluster.write-timeout=15s", "cluster.balance-leaders-after=0s", Contents.KeepsDates);
-        await cluster.StartAsync();
-        await cluster.IsWholeAsync();
         int port = Ports.Take();
         using var folder = new Folder();
         using var redis = new ChildProcess("redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
@@ -35,7 +29,7 @@ public class CompatibilityScenarios(SharedCluster shared, ITestOutputHelper outp
 
         output.WriteLine($"{seeds} seeds, {compared} replies compared, {differences.Count} seeds differ");
         Assert.True(differences.Count == 0, string.Join('\n', differences));
-    }
+    });
 
     /// <summary>
     /// Each pipeline fits one socket read of 4 KiB. A longer one races its first reply, which makes the closed socket reset the connection.

@@ -8,8 +8,7 @@ namespace Cluster.Scenarios;
 /// The console in Chromium. Each step is in the folder Browser, and fails if the page logs an error or axe finds something serious.
 /// They run alone, because other scenarios add network interfaces.
 /// </summary>
-[Trait("Tier", "2")]
-[Collection(nameof(Alone))]
+[Trait("Tier", "2"), Trait("Needs", "chromium")]
 public sealed class ConsoleScenarios
 {
     [Fact]
@@ -40,7 +39,7 @@ public sealed class ConsoleScenarios
     public async Task Many_shards_many_keys_and_a_huge_value_make_small_replies_and_pages()
     {
         var (shards, keys) = Scale.Long ? (256, 1_000_000) : (12, 100_000);
-        using var cluster = new ThreeNodes($"cluster.shards={shards}", "cluster.write-timeout=30s");
+        using var cluster = ThreeNodes.Patient($"cluster.shards={shards}");
         using var browser = await OpenAsync(cluster);
         for (int first = 0; first < keys; first += 100_000) await RunAsync(browser, $"fill {first}");
         await RunAsync(browser, $"overview overview-{shards}", "largeData", "reshard", "drainAndResume");

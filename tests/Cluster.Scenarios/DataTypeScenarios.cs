@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>All data types beside Valkey. CLUSTER_PEER names another server program.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "valkey")]
 public class DataTypeScenarios(ITestOutputHelper output)
 {
     private const int CommandsPerSeed = 5000;
@@ -31,7 +31,7 @@ public class DataTypeScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Random_commands_on_all_types_get_the_replies_of_Valkey()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.election-timeout=5s", "cluster.write-timeout=15s");
+        using var cluster = ThreeNodes.Patient("cluster.shards=1");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         int port = Ports.Take();

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>`cluster import --follow` as a process, while it, its source and the cluster fail.</summary>
-[Trait("Tier", "3")]
+[Trait("Tier", "3"), Trait("Needs", "redis valkey")]
 public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly Application Sidekiq = new(
@@ -18,6 +18,7 @@ public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
     private (string, string?)[] _variables = [];
 
     [Fact]
+    [Trait("Needs", "applications")]
     public async Task A_move_with_Sidekiq_at_work_loses_and_repeats_nothing_when_the_importer_and_a_leader_are_killed()
     {
         var cluster = Keep(new ThreeNodes(

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3")]
 public class MemoryScenarios(ITestOutputHelper output)
 {
     /// <summary>The large values are written again and again. This keeps the folders small, and merges running.</summary>

@@ -44,6 +44,7 @@ public sealed class MonitoringScenarios : IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "prometheus")]
     public async Task Metrics_count_keys_and_syncs_and_pass_promtool()
     {
         string[] archive = [$"cluster.archive.url=file://{_folder.Path}/archive", "cluster.archive.test-restore-interval=1h"];

@@ -13,7 +13,7 @@ namespace Cluster.Scenarios;
 /// and CLUSTER_NEMESIS_KINDS (a sequence of <see cref="FaultKind"/> names) override the seed's choices. CLUSTER_NEMESIS_MINUTES runs
 /// further seeds for that long. CLUSTER_NEMESIS_PACE is the delay between a client's commands, in milliseconds.
 /// </summary>
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "2")]
 public class NemesisScenarios(ITestOutputHelper output)
 {
     [Fact]

@@ -11,7 +11,7 @@ public class ReplicaReadScenarios
     [Fact]
     public async Task StackExchange_Redis_reads_its_last_write_through_a_node_that_it_takes_for_a_replica()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.balance-leaders-after=0");
+        using var cluster = ThreeNodes.Patient("cluster.shards=1", "cluster.balance-leaders-after=0");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         string nodes = string.Join(',', cluster.All.Select(node => $"127.0.0.1:{node.RespPort}"));

@@ -27,6 +27,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
 
     [Fact]
     [Trait("Guarantee", "G41")]
+    [Trait("Needs", "age")]
     public async Task Debian_packages_are_restored_as_they_were_at_each_recorded_microsecond()
     {
         await File.WriteAllTextAsync(IdentityFile, Identity + "\n");

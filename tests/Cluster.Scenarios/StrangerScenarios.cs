@@ -14,7 +14,7 @@ public class StrangerScenarios(ITestOutputHelper output)
     [Fact]
     public async Task A_node_without_the_right_secret_is_rejected_and_disturbs_no_client()
     {
-        using var cluster = new ThreeNodes("cluster.secret=the-secret-of-these-three");
+        using var cluster = ThreeNodes.Patient("cluster.secret=the-secret-of-these-three");
         using var folder = new Folder();
         using var without = new Member("node-4", Path.Combine(folder.Path, "4"), 0, cluster.SeedNodes);
         using var withAnother =

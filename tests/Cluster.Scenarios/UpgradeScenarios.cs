@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios;
 
 /// <summary>Rolling upgrades under load, from each release.</summary>
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "2")]
 public class UpgradeScenarios(ITestOutputHelper output)
 {
     /// <summary>The message about a peer with an incompatible protocol.</summary>
@@ -22,6 +22,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
 
     [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
+    [Trait("Needs", "releases")]
     public async Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind(string version)
     {
         var release = PastRelease.Of(version);

@@ -16,7 +16,7 @@ public sealed class StatementTests(TestNode node)
         Assert.Equal(0, one.Execute("INSERT INTO t VALUES(1, 3) ON CONFLICT(a) DO NOTHING"));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public void Deeply_nested_SQL_gets_an_error_and_the_node_goes_on()
     {
         using var db = TestNode.Open(_database);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Xunit;
 
-namespace Cluster.Storage.Tests.Archive;
+namespace Cluster.TestSupport;
 
 /// <summary>Runs third-party tools to check interoperability.</summary>
 internal static class Tool

@@ -137,7 +137,7 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_peer_that_does_not_read_loses_its_connection()
     {
         await using var deaf = await ConnectAsync(Greeting.Hello);

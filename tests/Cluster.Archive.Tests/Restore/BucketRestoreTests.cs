@@ -3,11 +3,12 @@ using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Restore;
 
+[Trait("Needs", "s3rver")]
 public sealed class BucketRestoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     [Fact, Trait("Tier", "2")]

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Buckets.Tests.Queries;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "mongodb")]
 public class MongoTests(ITestOutputHelper output) : BucketTest
 {
     private const int CasesPerSeed = 40;

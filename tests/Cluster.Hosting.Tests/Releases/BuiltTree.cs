@@ -10,9 +10,15 @@ internal sealed record BuiltTree(string Root, string Configuration)
 {
     public static BuiltTree Current { get; } = new(Repository.Root, new DirectoryInfo(AppContext.BaseDirectory).Name);
 
-    /// <summary>The oldest first.</summary>
-    public static IEnumerable<string> Versions =>
-        Regex.Matches(Repository.Text(".ci", "releases"), @"(?m)^ +(\d\S+)=").Select(line => line.Groups[1].Value);
+    /// <summary>The oldest first, or only the newest with CLUSTER_COMPARE=latest.</summary>
+    public static IEnumerable<string> Versions
+    {
+        get
+        {
+            var all = Regex.Matches(Repository.Text(".ci", "releases"), @"(?m)^ +(\d\S+)=").Select(line => line.Groups[1].Value);
+            return Environment.GetEnvironmentVariable("CLUSTER_COMPARE") == "latest" ? all.TakeLast(1) : all;
+        }
+    }
 
     /// <summary>No program can reference the tool's package.</summary>
     public IEnumerable<string> Packages => ProjectsIn("src").Where(name => name != "Cluster.Tool");

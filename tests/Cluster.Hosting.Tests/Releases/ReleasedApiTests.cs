@@ -18,7 +18,7 @@ public sealed class ReleasedApiTests
         from name in parts[1].Split(' ')
         select $"{parts[0]}.{name}";
 
-    [Theory, MemberData(nameof(Versions)), Trait("Tier", "2")]
+    [Theory, MemberData(nameof(Versions)), Trait("Tier", "2"), Trait("Needs", "releases")]
     public async Task All_that_was_public_is_still_in_its_assembly_and_asks_nothing_new(string version)
     {
         var release = BuiltTree.Release(version);
@@ -30,7 +30,7 @@ public sealed class ReleasedApiTests
         None(dropped.Where(name => !breaks.Any(found => found.IsIn(name))).Select(name => $"{name} is listed as dropped, but is there"));
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "releases")]
     public void A_new_type_of_the_engine_is_public_only_if_a_released_one_exposes_it()
     {
         using PublicApi old = new(BuiltTree.Release(BuiltTree.Versions.Last())), current = new(BuiltTree.Current);

@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Hosting.Tests.Releases;
 
 /// <summary>Runs each release's examples on this build. .ci/releases adds tests/fixtures/programs to them as "manual".</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "releases")]
 public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisposable
 {
     private readonly TemporaryFolder _folder = new();

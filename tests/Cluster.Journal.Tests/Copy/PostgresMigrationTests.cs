@@ -9,7 +9,7 @@ namespace Cluster.Journal.Tests.Copy;
 // Inside the namespace, so that its member Events hides the tests' namespace of that name.
 using static Cluster.Journal.Tests.Copy.SqlApplication;
 
-[Collection(nameof(SharedNode)), Trait("Tier", "3")]
+[Collection(nameof(SharedNode)), Trait("Tier", "3"), Trait("Needs", "postgresql")]
 public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly string _folder = Path.Combine(Path.GetTempPath(), $"cluster-postgres-{Guid.NewGuid():N}");

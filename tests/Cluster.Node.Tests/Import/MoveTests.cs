@@ -14,6 +14,7 @@ using Poll = Cluster.Scenarios.Harness.Poll;
 namespace Cluster.Node.Tests.Import;
 
 /// <summary>`cluster import` and `cluster export` with one node of three shards.</summary>
+[Trait("Needs", "redis redis-releases valkey")]
 public sealed class MoveTests(RunningNode node) : MoveFixture(node)
 {
     public static TheoryData<string, string> Releases => new()

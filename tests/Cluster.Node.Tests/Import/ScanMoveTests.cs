@@ -6,7 +6,7 @@ using Poll = Cluster.Scenarios.Harness.Poll;
 namespace Cluster.Node.Tests.Import;
 
 /// <summary>Moves from real servers that forbid PSYNC, as hosted ones do.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "redis redis-releases valkey")]
 public sealed class ScanMoveTests(RunningNode node) : MoveFixture(node)
 {
     [Theory]

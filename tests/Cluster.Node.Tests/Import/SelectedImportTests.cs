@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Node.Tests.Import;
 
 /// <summary>`--only-db` and `--match`.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "redis redis-releases valkey")]
 public sealed class SelectedImportTests(RunningNode node) : MoveFixture(node)
 {
     private static readonly string[] Chosen = ["--only-db", "0,2", "--match", "a*", "--match", "mark"];

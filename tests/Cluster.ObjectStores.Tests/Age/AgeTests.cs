@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Tests.Archive;
 using Cluster.TestSupport;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -155,7 +154,7 @@ public sealed class AgeTests
         Assert.Contains("1959", Assert.Throws<AgeException>(() => AgeRecipient.Parse($"{identity.Recipient}"[..^1])).Message);
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "age")]
     public void The_age_tool_reads_a_file_for_a_post_quantum_key()
     {
         var keys = ArchiveSamples.Fixture("age-hybrid", "identity.txt");
@@ -164,7 +163,7 @@ public sealed class AgeTests
         Assert.Equal(plain, Tool.Run(Environment.GetEnvironmentVariable("CLUSTER_AGE") ?? "age", file, "-d", "-i", keys));
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "age")]
     public void Files_round_trip_with_the_age_tool_in_both_directions()
     {
         var folder = Directory.CreateTempSubdirectory("cluster-age-").FullName;

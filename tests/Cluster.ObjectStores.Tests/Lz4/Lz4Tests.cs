@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using Cluster.Storage.Archive.Lz4;
-using Cluster.Storage.Tests.Archive;
 using Cluster.TestSupport;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -62,7 +61,7 @@ public sealed class Lz4Tests
         }
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "lz4")]
     public void The_lz4_tool_reads_our_frames()
     {
         var plain = Plain();

@@ -1,12 +1,13 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
 namespace Cluster.ObjectStores.Tests.Stores;
 
 /// <summary>Runs the archiver against each kind of store.</summary>
+[Trait("Needs", "s3rver")]
 public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     private static readonly RetryPolicy Fast =

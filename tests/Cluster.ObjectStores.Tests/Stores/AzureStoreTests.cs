@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.ObjectStores.Tests.Stores;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "azurite")]
 public sealed class AzureStoreTests(Azurite azurite) : HttpStoreTests, IClassFixture<Azurite>
 {
     [Fact]

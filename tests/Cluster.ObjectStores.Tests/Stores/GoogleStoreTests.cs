@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Tests.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;
 using Xunit;

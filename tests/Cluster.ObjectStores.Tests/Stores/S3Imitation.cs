@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 
 namespace Cluster.ObjectStores.Tests.Stores;
 

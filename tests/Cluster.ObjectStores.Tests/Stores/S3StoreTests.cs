@@ -1,10 +1,10 @@
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Tests.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
 namespace Cluster.ObjectStores.Tests.Stores;
 
+[Trait("Needs", "s3rver")]
 public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IClassFixture<S3Servers>
 {
     private static readonly RetryPolicy Fast =

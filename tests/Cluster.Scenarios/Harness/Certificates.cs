@@ -1,17 +1,14 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Cluster.TestSupport;
 
 namespace Cluster.Scenarios.Harness;
 
 internal static class Certificates
 {
     /// <summary>Makes secret, authority.pem and node.pem with the script of the example. A second call renews node.pem.</summary>
-    public static void Issue(string folder, int days)
-    {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root!.FullName, "Cluster.sln"))) root = root.Parent;
-        Shell.Run("env", $"DAYS={days}", Path.Combine(root.FullName, "hocon", "three-nodes-tls", "make-secrets"), folder);
-    }
+    public static void Issue(string folder, int days) =>
+        Shell.Run("env", $"DAYS={days}", Repository.Path("hocon/three-nodes-tls/make-secrets"), folder);
 
     /// <summary>Replaces a file with a certificate of the folder's authority that expires soon.</summary>
     public static void IssueExpiring(string folder, string file, TimeSpan validity)

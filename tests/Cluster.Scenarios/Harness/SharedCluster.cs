@@ -4,10 +4,10 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// Three nodes that most scenarios share in turn. Each scenario starts with a recovered cluster. After a failure, the logs are printed and
+/// Three nodes that scenarios share in turn. Each scenario starts with a recovered cluster. After a failure, the logs are printed and
 /// the next scenario gets a new cluster.
 /// </summary>
-public sealed class SharedCluster : IDisposable
+public class SharedCluster : IDisposable
 {
     private ThreeNodes? _nodes;
 
@@ -15,7 +15,7 @@ public sealed class SharedCluster : IDisposable
     {
         if (_nodes is null)
         {
-            _nodes = new ThreeNodes();
+            _nodes = NewNodes();
             await OrShowLogsAsync(output, nodes => nodes.StartAsync());
         }
 
@@ -23,7 +23,13 @@ public sealed class SharedCluster : IDisposable
         await OrShowLogsAsync(output, scenario);
     }
 
-    public void Dispose() => _nodes?.Dispose();
+    public void Dispose()
+    {
+        _nodes?.Dispose();
+        GC.SuppressFinalize(this);
+    }
+
+    private protected virtual ThreeNodes NewNodes() => new();
 
     private async Task OrShowLogsAsync(ITestOutputHelper output, Func<ThreeNodes, Task> step)
     {

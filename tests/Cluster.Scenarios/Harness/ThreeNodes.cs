@@ -39,6 +39,10 @@ internal sealed class ThreeNodes : NodeGroup
     /// <summary>As a -D definition.</summary>
     public string SeedNodes { get; }
 
+    /// <summary>For a scenario without faults: no pause of a busy machine causes an election, a failed write or a removed member.</summary>
+    public static ThreeNodes Patient(params string[] definitions) =>
+        new(["cluster.election-timeout=5s", "cluster.write-timeout=30s", "cluster.down-after=60s", .. definitions]);
+
     /// <summary>A reader with the settings of the three. It is not one of <see cref="NodeGroup.All"/>.</summary>
     public Member Reader(string name, params string[] definitions) =>
         new(name, Path.Combine(_folder.Path, name), 0, [.. _common, "cluster.role=reader", .. definitions]);

@@ -5,6 +5,7 @@ using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Storage.State;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Scenarios.Health;
@@ -130,7 +131,7 @@ public sealed class AlarmScenarios : IDisposable
         await nodes[0].IsHealthyAsync();
     }
 
-    [Fact, Trait("Tier", "3"), Trait(Alarms, "older-release")]
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "older-release"), Trait("Needs", "release-0.2.0 release-0.3.0")]
     public async Task Nodes_of_older_releases_count_as_copies_and_the_oldest_is_upgraded()
     {
         using var cluster = new ThreeNodes(OneShard);
@@ -179,7 +180,7 @@ public sealed class AlarmScenarios : IDisposable
         using var cluster = new ThreeNodes(OneShard);
         var nodes = await cluster.StartHealthyAsync();
         await nodes[2].StopAsync();
-        string golden = PastRelease.All[0].PathOf($"tests/fixtures/divergence-mark-v1/{DivergenceMark.FileName}");
+        string golden = Repository.Path($"tests/fixtures/divergence-mark-v1/{DivergenceMark.FileName}");
         File.Copy(golden, Path.Combine(ShardOf(nodes[2]), DivergenceMark.FileName));
         await nodes[2].StartAsync();
         await nodes[0].AlarmAsync("diverged", "Stop node-3, move the shard's folder");

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Journal;
 
 /// <summary>examples/bank: remembered entities, and a projection in a singleton, on the nodes inside its own instances.</summary>
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3")]
 public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
 {
     /// <summary>For a scenario without faults, in which a busy machine must down no instance.</summary>

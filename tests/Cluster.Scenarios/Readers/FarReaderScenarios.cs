@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Readers;
 
 /// <summary>Three voters and two readers under faults. The long form puts the readers behind a round trip of 150 ms.</summary>
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3"), Trait("Needs", "vde")]
 public sealed class FarReaderScenarios(ITestOutputHelper output)
 {
     private static readonly int[] Near = [0, 1, 2], Far = [3, 4];

@@ -31,7 +31,7 @@ public sealed class AnonymousCallerScenarios(ITestOutputHelper output)
         ("nnyn", "POST /api/transfer?shard=0&node=one"),
     ];
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "release-0.2.0")]
     public async Task An_upgrade_lets_a_caller_without_the_client_password_change_nothing_new()
     {
         using var folder = new Folder();

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Sqlite;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Scenarios.Releases;
@@ -25,7 +26,7 @@ internal sealed class Installation : IDisposable
         _values = new()
         {
             ["DIR"] = _folder.Path,
-            ["FIXTURES"] = PastRelease.All[0].PathOf("tests/fixtures"),
+            ["FIXTURES"] = Repository.Path("tests/fixtures"),
             ["HTTP"] = $"127.0.0.1:{Node.HttpPort}",
             ["RESP"] = $"127.0.0.1:{Node.RespPort}",
             ["REPLICATOR"] = $"127.0.0.1:{Ports.Take()}",

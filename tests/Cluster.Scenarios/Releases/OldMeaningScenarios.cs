@@ -12,6 +12,7 @@ public class OldMeaningScenarios
     private const string DeferralWarning = "restore points are up to 600 s apart";
 
     [Fact]
+    [Trait("Needs", "release-0.2.0")]
     public async Task A_node_from_0_2_0_keeps_its_refused_SELECT_its_guid_filter_and_on_request_its_used_memory()
     {
         const string Key = """{"$guid": "0a1b2c3d-0000-4000-8000-00000000000f"}""";
@@ -43,6 +44,7 @@ public class OldMeaningScenarios
     }
 
     [Fact]
+    [Trait("Needs", "release-0.2.0")]
     public async Task A_replicator_from_0_2_0_captures_long_before_its_sync_interval_also_after_a_restart()
     {
         using var build = new Installation(null);
@@ -64,6 +66,7 @@ public class OldMeaningScenarios
     }
 
     [Fact]
+    [Trait("Needs", "release-0.3.0")]
     public async Task A_replicator_from_0_3_0_warns_that_it_still_defers_captures()
     {
         using var build = new Installation(null);

@@ -7,14 +7,15 @@ using Xunit;
 namespace Cluster.Scenarios.Releases;
 
 /// <summary>Asks each release and this build the same. The release's answer is the expected one.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "releases")]
 public class ReleasedBehaviourScenarios(RunningBuilds builds) : IClassFixture<RunningBuilds>
 {
     private static readonly int RandomCommands = Loops.Of(2_000);
 
     public static TheoryData<string> Versions => PastRelease.Versions;
 
-    public static TheoryData<string> DescribedVersions => [.. PastRelease.All.Select(release => release.Version).Except(["0.2.0"])];
+    public static TheoryData<string> DescribedVersions =>
+        [.. PastRelease.Compared.Select(release => release.Version).Except(["0.2.0"])];
 
     [Theory, MemberData(nameof(Versions))]
     public void Command_lines_and_requests_give_their_results(string version)

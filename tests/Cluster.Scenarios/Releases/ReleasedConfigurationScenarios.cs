@@ -10,7 +10,7 @@ using Xunit;
 namespace Cluster.Scenarios.Releases;
 
 /// <summary>This build reads the configuration files of each release's source tree and manual.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "releases")]
 public sealed class ReleasedConfigurationScenarios : IDisposable
 {
     /// <summary>Defaults of 0.2.0 that 0.3.0 has changed. Its own apply.</summary>

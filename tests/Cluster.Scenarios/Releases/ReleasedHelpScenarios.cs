@@ -5,7 +5,7 @@ using Xunit;
 namespace Cluster.Scenarios.Releases;
 
 /// <summary>The parser writes the help, so that lists what a program accepts.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "releases")]
 public class ReleasedHelpScenarios
 {
     private const string Requires = " requires ";

@@ -7,7 +7,7 @@ namespace Cluster.Scenarios.Releases;
 public sealed class RunningBuilds : IAsyncLifetime
 {
     private readonly Dictionary<string, Installation> _released =
-        PastRelease.All.ToDictionary(release => release.Version, release => new Installation(release));
+        PastRelease.Compared.ToDictionary(release => release.Version, release => new Installation(release));
 
     internal Installation Current { get; } = new(null);
 
@@ -15,7 +15,7 @@ public sealed class RunningBuilds : IAsyncLifetime
 
     internal Installation this[string version] => _released[version];
 
-    public Task InitializeAsync() => Task.WhenAll(PastRelease.All.Append(null).Select(async release =>
+    public Task InitializeAsync() => Task.WhenAll(PastRelease.Compared.Append(null).Select(async release =>
     {
         var build = release is null ? Current : this[release.Version];
         await build.StartNodeAsync();

@@ -5,14 +5,13 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Resharding;
 
 /// <summary>What clients see of moves on three healthy nodes that start with one shard.</summary>
-[Trait("Tier", "2"), Collection(nameof(Alone))]
+[Trait("Tier", "2")]
 public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
     private static readonly string[] Names = [.. Enumerable.Range(0, 500).Select(i => $"key:{i}")];
 
     /// <summary>A busy machine must not cause an election, whose errors would be taken for a move's.</summary>
-    private readonly ThreeNodes _cluster =
-        new("cluster.shards=1", "cluster.keep-retired-shards=5s", "cluster.election-timeout=4s", "cluster.write-timeout=15s");
+    private readonly ThreeNodes _cluster = ThreeNodes.Patient("cluster.shards=1", "cluster.keep-retired-shards=5s");
 
     public async Task InitializeAsync()
     {

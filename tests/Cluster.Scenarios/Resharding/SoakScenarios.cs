@@ -11,7 +11,7 @@ namespace Cluster.Scenarios.Resharding;
 /// Each round has one move and a fixed number of clients. The nodes are measured when its old shards and its keys are gone, so the figures
 /// do not depend on the machine's speed.
 /// </summary>
-[Trait("Tier", "3"), Collection(nameof(Alone))]
+[Trait("Tier", "3")]
 public sealed class SoakScenarios(ITestOutputHelper output)
 {
     private const int RoundsMin = 12, ClientsPerRound = 60, LastingKeys = 500;

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Sqlite;
 
-[Trait("Tier", "3")]
+[Trait("Tier", "3"), Trait("Needs", "libsql")]
 public sealed class LibsqlScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly int Kills = Scale.Long ? 50 : 1;

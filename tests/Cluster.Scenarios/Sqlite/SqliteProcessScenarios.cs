@@ -1,5 +1,5 @@
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Scenarios.Sqlite;

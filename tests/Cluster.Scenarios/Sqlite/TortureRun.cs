@@ -4,7 +4,7 @@ using Cluster.Sqlite;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Tests.Archive.Stores;
+using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
 namespace Cluster.Scenarios.Sqlite;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Scenarios.Sqlite;

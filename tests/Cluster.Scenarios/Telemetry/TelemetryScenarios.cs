@@ -18,10 +18,11 @@ public sealed class TelemetryScenarios : IDisposable
     private string Archive => $"cluster.archive.url=file://{_folder.Path}/archive";
 
     [Fact]
+    [Trait("Needs", "prometheus")]
     public async Task Prometheus_scrapes_as_a_user_for_metrics_alone_and_every_query_of_the_dashboard_has_data()
     {
         string users = Write("users.acl", "user default on >all ~* &* +@all\nuser prometheus on >scrape http:metrics\n");
-        using var cluster = new ThreeNodes(Archive, $"cluster.resp.acl-file={users}", "cluster.http.require-credentials=on");
+        using var cluster = ThreeNodes.Patient(Archive, $"cluster.resp.acl-file={users}", "cluster.http.require-credentials=on");
         await cluster.StartAsync();
         string node = $"http://127.0.0.1:{cluster.All[0].HttpPort}", address = $"127.0.0.1:{Ports.Take()}";
         Assert.Equal(HttpStatusCode.Unauthorized, (await _http.GetAsync($"{node}/metrics")).StatusCode);
@@ -56,11 +57,12 @@ public sealed class TelemetryScenarios : IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "telemetry")]
     public async Task A_receiver_gets_the_trace_of_a_forwarded_write_from_both_nodes()
     {
         using var receiver = Python("receiver.py");
         string endpoint = $"cluster.telemetry.otlp-endpoint=http://127.0.0.1:{(await receiver.LineAsync()).Split(' ')[0]}";
-        using var cluster = new ThreeNodes(endpoint, "cluster.telemetry.trace-one-in=1", "cluster.shards=1");
+        using var cluster = ThreeNodes.Patient(endpoint, "cluster.telemetry.trace-one-in=1", "cluster.shards=1");
         foreach (var node in cluster.All) node.Variables["OTEL_BSP_SCHEDULE_DELAY"] = "200";
         await cluster.StartAsync();
 
@@ -90,6 +92,7 @@ public sealed class TelemetryScenarios : IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "telemetry")]
     public async Task A_node_sends_all_three_signals_over_gRPC_and_logs_the_loss_of_its_collector_as_JSON()
     {
         using var receiver = Python("receiver.py");
@@ -111,6 +114,7 @@ public sealed class TelemetryScenarios : IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "telemetry")]
     public async Task The_OpenAPI_document_is_valid_and_every_operation_answers_as_it_says()
     {
         const string Secret = "0123456789abcdef0123";

@@ -33,7 +33,7 @@ public sealed class FullMemoryTests() : NodeClients(new MemoryBudget(new MemoryP
         Assert.InRange(Budget.KeyBytes, 0, Budget.Plan.KeyBytesMax / 100); // The checksums of the log remain.
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_journal_needs_its_level_and_on_a_full_shard_adds_no_key_but_keeps_its_leases_queries_and_deletions()
     {
         const string append = "JOURNAL.APPEND p 0 old 1 1 0 x";
@@ -103,7 +103,7 @@ public sealed class FullMemoryTests() : NodeClients(new MemoryBudget(new MemoryP
         Assert.True(SpinWait.SpinUntil(() => budget.LeasedBytes == 0, TimeSpan.FromSeconds(30)));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_full_shard_lets_workers_move_elements_to_new_keys()
     {
         await RunAsync(Main, "RPUSH jobs a b c d e", "SADD set a b");

@@ -35,7 +35,7 @@ public sealed class CollectionTests : ShardTestKit
             string.Join(' ', replies.Select(reply => reply.Split(' ')[0])));
     }
 
-    [Theory, MemberData(nameof(Removals))]
+    [Theory, Trait("Tier", "2"), MemberData(nameof(Removals))]
     public async Task A_collection_that_is_removed_leaves_no_page_on_any_replica(string removal)
     {
         using var shards = await Start(nodes: 3);

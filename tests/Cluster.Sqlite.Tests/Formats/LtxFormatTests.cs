@@ -1,7 +1,6 @@
 using Cluster.Sqlite.Formats;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Tests.Archive;
 using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Sqlite.Tests.PageHistory;
@@ -81,7 +80,7 @@ public sealed class LtxFormatTests
         }
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "lz4")]
     public void The_lz4_tool_reads_every_page_that_is_written_by_default()
     {
         foreach (string name in Databases)

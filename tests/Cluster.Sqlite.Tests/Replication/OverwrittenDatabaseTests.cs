@@ -1,4 +1,4 @@
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;

@@ -1,6 +1,6 @@
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Replication;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;

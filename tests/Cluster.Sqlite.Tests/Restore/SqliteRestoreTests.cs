@@ -3,7 +3,7 @@ using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Sqlite.Tests.Formats;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Sqlite.SqliteRestoreProblem;
 using static Cluster.Sqlite.Tests.PageHistory;

@@ -3,7 +3,7 @@ using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Tests.Archive;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;
@@ -19,7 +19,7 @@ public sealed class ReplicaEncryptionTests : IDisposable
 
     public void Dispose() => _replica.Dispose();
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "age")]
     public async Task No_level_holds_plaintext_and_the_age_tool_decrypts_every_file()
     {
         await using var store = Open([Recipient], [Identity]);
@@ -67,7 +67,7 @@ public sealed class ReplicaEncryptionTests : IDisposable
         Assert.Equal(Fixtures.Read($"ltx-v3-block/replica/ltx/0/{3:x16}-{3:x16}.ltx"), plain.ReadAll());
     }
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait("Needs", "age")]
     public async Task An_encrypted_replica_of_Litestream_03_is_restored()
     {
         Fixtures.CopyReplica("litestream-v03", _replica.Store.Address, file => Tool.Run("age", file, "-r", Recipient));

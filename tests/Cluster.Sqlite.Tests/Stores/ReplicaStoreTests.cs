@@ -3,13 +3,13 @@ using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Tests.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
+[Trait("Needs", "s3rver azurite")]
 public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Servers>, IDisposable
 {
     private readonly ReplicaFolder _replica = new();

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Cluster.Storage.Tests.Archive.Stores;
+namespace Cluster.TestSupport.ObjectStores;
 
 /// <summary>What the proxy does to a request instead of passing it on.</summary>
 internal enum S3Fault

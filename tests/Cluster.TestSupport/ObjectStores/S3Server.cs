@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Cluster.Storage.Tests.Archive.Stores;
+namespace Cluster.TestSupport.ObjectStores;
 
 /// <summary>One server for the tests of a class, started by the first that wants it.</summary>
 public sealed class S3Servers : IDisposable

@@ -6,7 +6,7 @@ using Xunit;
 namespace Cluster.Node.Tests.Import.Source;
 
 /// <summary>Sources whose commands combine keys that the cluster spreads over its shards.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "redis redis-releases valkey")]
 public sealed class CombinedKeysTests(RunningNode node) : MoveFixture(node)
 {
     [Theory]

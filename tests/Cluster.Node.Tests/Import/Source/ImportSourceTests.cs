@@ -14,7 +14,7 @@ using Ports = Cluster.Scenarios.Harness.Ports;
 namespace Cluster.Node.Tests.Import.Source;
 
 /// <summary>Sources that refuse, migrate slots, wrap their files, or send what cannot come.</summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "2"), Trait("Needs", "redis redis-releases valkey")]
 public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
 {
     /// <summary>Two keys, each after a record of Redis Enterprise. The first expires.</summary>

@@ -46,7 +46,7 @@ public sealed class AtomicRefusalTests(RunningNode node, ITestOutputHelper outpu
     private readonly Random _random = new(1);
     private string _home = "";
 
-    [Fact, Trait("Tier", "2"), Trait("Guarantee", "G35")]
+    [Fact, Trait("Tier", "2"), Trait("Guarantee", "G35"), Trait("Needs", "valkey")]
     public async Task Random_scripts_and_transactions_give_the_result_of_Valkey_or_a_refusal_with_nothing_changed()
     {
         using var valkey = await RedisServer.StartAsync("valkey-9");

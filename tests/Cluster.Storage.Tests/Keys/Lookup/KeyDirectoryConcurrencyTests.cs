@@ -15,7 +15,7 @@ public class KeyDirectoryConcurrencyTests
         public int Present;
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task Readers_find_every_key_intact_while_the_directory_grows()
     {
         // Small directories: with few buckets a reader is often in the one that is being split.

@@ -1,0 +1,29 @@
+using System.Xml.Linq;
+
+namespace Cluster.TestPlan;
+
+/// <summary>artifacts/test-results: the plan that .ci/steps follows, and what it leaves.</summary>
+internal sealed class RunFolder(string path)
+{
+    /// <summary>Those of the batches, which have full loops.</summary>
+    public List<TestResult> Results => ResultsIn(path);
+
+    public List<TestResult> FirstTierResults => ResultsIn(Path.Combine(path, Budget.FirstTier));
+
+    public IEnumerable<string> Planned => File.ReadLines(Path.Combine(path, "planned"));
+
+    /// <summary>Of the steps, and of the tools that had to be installed.</summary>
+    public Durations Times => Durations.Parse(File.ReadAllText(Path.Combine(path, "times")));
+
+    public void WritePlan(IReadOnlyList<TestMethod> tests)
+    {
+        var batches = Batch.Of(tests).ToList();
+        foreach (var batch in batches) batch.Settings.Save(Path.Combine(path, batch.Name + ".runsettings"));
+        File.WriteAllLines(Path.Combine(path, "batches"), batches.Select(batch => $"{batch.Name} {batch.Project} {batch.Needs}"));
+        File.WriteAllLines(Path.Combine(path, "tools"), tests.SelectMany(test => test.Needs).Distinct().Order());
+        File.WriteAllLines(Path.Combine(path, "planned"), tests.Select(test => test.FullName));
+    }
+
+    private static List<TestResult> ResultsIn(string folder) =>
+        Directory.Exists(folder) ? [.. Directory.GetFiles(folder, "*.trx").SelectMany(file => TestResult.Parse(XDocument.Load(file)))] : [];
+}

@@ -9,6 +9,8 @@ x-node: &node
   environment:
     # For `docker compose exec node-1 cluster status`.
     CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/operations/deployment.md shows}
+    # Optional: the password of the clients.
+    CLUSTER_CLIENT_PASSWORD:
   configs:
     - source: cluster
       target: /etc/cluster/cluster.conf

@@ -267,6 +267,8 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
 
     private void OnOpenFailed(Status.Failure message)
     {
+        // The host has its own reason to stop.
+        if (message.Cause.GetBaseException() is OperationCanceledException) return;
         _log.Error(message.Cause, "the shards of this node cannot be opened");
         _node.Host.Refused(message.Cause.Message);
     }

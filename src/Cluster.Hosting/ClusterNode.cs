@@ -27,12 +27,14 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     private readonly ClusterOptions _options;
     private readonly NodeLoggerFactory _logs;
     private readonly string? _temporaryFolder;
-    private readonly TaskCompletionSource<NodeHost> _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lazy<Task> _life;
     private readonly CancellationTokenSource _running = new();
     private readonly SemaphoreSlim _oneDeparture = new(1);
+    private volatile NodeHost? _host;
     private Departure? _departure;
     private volatile Exception? _failure;
     private volatile bool _awaitsReplicas, _isHandedOver, _hasLeft;
@@ -74,7 +76,8 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
 
     private ILogger Log => _logs.CreateLogger("node");
 
-    private NodeHost? Host => _listening.Task.IsCompleted ? _listening.Task.Result : null;
+    /// <summary>It may be replaced until the node is ready.</summary>
+    private NodeHost? Host => _host;
 
     private NodeEntry Self => Host?.Ready is { IsCompleted: true } ready
         ? ready.Result
@@ -100,11 +103,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
 
     /// <summary>Waits until the node is in a cluster and has opened its shards. A new cluster needs all its founders for that.</summary>
     /// <exception cref="ClusterNodeException">The node has stopped.</exception>
-    public async Task WaitUntilReadyAsync(CancellationToken cancellationToken = default)
-    {
-        await WaitAsync(_listening.Task, cancellationToken).ConfigureAwait(false);
-        await WaitAsync(Host!.Ready, cancellationToken).ConfigureAwait(false);
-    }
+    public Task WaitUntilReadyAsync(CancellationToken cancellationToken = default) => WaitAsync(_ready.Task, cancellationToken);
 
     /// <summary>Waits until the shards have all their replicas in service. With three nodes or more, any one may then stop.</summary>
     /// <exception cref="ClusterNodeException">The node has stopped.</exception>
@@ -257,7 +256,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         if (_ended.Task.IsCompleted) throw new ClusterNodeException(_failure?.Message ?? "The node was stopped.", _failure);
     }
 
-    private async Task<(NodeHost, DepartureMark)> CreateHostAsync()
+    private async Task<(LoadedSettings, DiscoveredSeeds?, DepartureMark)> PrepareAsync()
     {
         // Until the seed nodes are known, only a sole founder passes the checks.
         var loaded = _options.DiscoveryService is null ? _options.Load() : _options.Load("cluster.bootstrap-expect=1");
@@ -275,7 +274,31 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         string seeds = string.Join(',', former.Union(found ?? loaded.Settings.SeedNodes.AsEnumerable()).Select(Definition.Quote));
         if (former.Length > 0) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]", "cluster.bootstrap-expect=0");
         else if (found is not null) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]");
-        return (new NodeHost(loaded, TextWriter.Null, _logs) { Seeds = found }, mark);
+        return (loaded, found, mark);
+    }
+
+    /// <summary>Returns false if the node has to start again, with the settings of the cluster that it has joined.</summary>
+    private async Task<bool> RunHostAsync(LoadedSettings loaded, DiscoveredSeeds? seeds, DepartureMark mark)
+    {
+        await using var host = new NodeHost(loaded, TextWriter.Null, _logs) { Seeds = seeds };
+        await host.StartAsync().ConfigureAwait(false);
+        (_departure, _host) = (new Departure(host, mark, Log), host);
+        if (_listening.TrySetResult()) _ = SettleAsync();
+        var end = host.RunAsync(_stop.Task);
+        if (await Task.WhenAny(host.Ready, end).ConfigureAwait(false) != end) _ready.SetResult();
+        await ((Task)end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (host.IsOutdated && !_stop.Task.IsCompleted) return false;
+        await _running.CancelAsync().ConfigureAwait(false);
+        _hasLeft = _departure.HasLeft;
+        if (!_hasLeft)
+        {
+            await end.ConfigureAwait(false);
+            return true;
+        }
+
+        mark.Finish();
+        Log.LogInformation("the node has left the cluster; its next start joins as a new one");
+        return true;
     }
 
     private async Task RunAsync()
@@ -285,23 +308,9 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         try
         {
             if (_stop.Task.IsCompleted) return;
-            var (created, mark) = await CreateHostAsync().ConfigureAwait(false);
-            await using var host = created;
-            await host.StartAsync().ConfigureAwait(false);
-            _departure = new Departure(host, mark, Log);
-            _listening.SetResult(host);
-            _ = SettleAsync();
-            var end = await Task.WhenAny(host.RunAsync(_stop.Task)).ConfigureAwait(false);
-            await _running.CancelAsync().ConfigureAwait(false);
-            _hasLeft = _departure.HasLeft;
-            if (!_hasLeft)
-            {
-                await end.ConfigureAwait(false);
-                return;
-            }
-
-            mark.Finish();
-            Log.LogInformation("the node has left the cluster; its next start joins as a new one");
+            var (loaded, seeds, mark) = await PrepareAsync().ConfigureAwait(false);
+            bool hasEnded = false;
+            while (!hasEnded) hasEnded = await RunHostAsync(loaded, seeds, mark).ConfigureAwait(false);
         }
         catch (Exception e)
         {

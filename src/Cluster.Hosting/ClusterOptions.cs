@@ -9,6 +9,12 @@ namespace Cluster.Hosting;
 /// </summary>
 public sealed class ClusterOptions
 {
+    /// <summary>
+    /// A set of safer defaults, such as "0.5", which `cluster start` uses. A new cluster then acts like one Redis, and stores its users and
+    /// settings for all nodes.
+    /// </summary>
+    public string? Defaults { get; set; }
+
     /// <summary>Unique in the cluster. The default is "node-1".</summary>
     public string? NodeName { get; set; }
 
@@ -70,6 +76,7 @@ public sealed class ClusterOptions
             throw new SettingsException($"{nameof(DiscoveryPort)} needs {nameof(DiscoveryService)}");
         (string Key, string? Value)[] definitions =
         [
+            (DefaultSets.Key, Text(Defaults)),
             ("cluster.node-name", Text(NodeName)),
             ("cluster.data-dir", Text(DataDirectory)),
             ("cluster.resp.port", Number(Port)),

@@ -9,7 +9,7 @@ namespace Cluster.Hosting.Tests;
 public class ReadmeTests(ITestOutputHelper log)
 {
     /// <summary>.ci/install runs it.</summary>
-    private const string WithoutBash = "`dotnet run -c Release --project src/Cluster.Node -- node --standalone`";
+    private const string WithoutBash = "`dotnet run -c Release --project src/Cluster.Node -- start`";
 
     /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
@@ -56,7 +56,7 @@ public class ReadmeTests(ITestOutputHelper log)
 
     private async Task CheckAsync(Terminal terminal, string command, string shown)
     {
-        var (output, succeeded) = Regex.IsMatch(command, @"^\./cluster (node|local)\b")
+        var (output, succeeded) = Regex.IsMatch(command, @"^\./cluster start\b")
             ? await terminal.StartAsync(command, shown.Count(letter => letter == '\n'))
             : await terminal.RunAsync(command);
         Assert.True(

@@ -59,7 +59,7 @@ public static class SubcommandTable
             new("archive", 3, Admin, "<STATUS | SNAPSHOT>", "Shows the archive, or adds a snapshot to it."),
             new("bookmark", 2, None, "", "Returns the position of this connection's writes."),
             new("countkeysinslot", 3, None, "slot", "Counts the keys of a hash slot."),
-            new("drain", -3, Admin, "node [CANCEL]", "Moves all replicas off a node."),
+            new("drain", -3, Admin, "node [CANCEL|FORCE]", "Moves all replicas off a node."),
             new("forget", 3, Admin, "node", "Removes a node from the cluster."),
             new("getkeysinslot", 4, None, "slot count", "Returns keys of a hash slot."),
             new("identity", 3, Admin, "<STANDALONE | CLUSTER>", "Sets what all nodes say they are."),

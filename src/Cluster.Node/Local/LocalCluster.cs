@@ -16,9 +16,12 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
     private readonly TaskCompletionSource<int> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _allEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
-    private int _ready;
+    private readonly SortedSet<string> _readyLines = new(StringComparer.Ordinal);
     private int _ended;
     private volatile bool _stopping;
+
+    /// <summary>Gives a last line for the client addresses of all nodes and the HTTP address of the first.</summary>
+    public Func<IEnumerable<string>, string, string>? Greeting { get; init; }
 
     public async Task<int> RunAsync(Task stopAsked)
     {
@@ -61,7 +64,7 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
             await _output.FlushAsync().ConfigureAwait(false);
             if (ready || !line.StartsWith("ready ", StringComparison.Ordinal)) continue;
             ready = true;
-            ReadyCounted();
+            ReadyCounted(line);
         }
 
         await logging.ConfigureAwait(false);
@@ -76,16 +79,22 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
             await _errors.WriteLineAsync(line is ['{', ..] ? line : $"{process.Name} | {line}").ConfigureAwait(false);
     }
 
-    private void ReadyCounted()
+    private void ReadyCounted(string line)
     {
         lock (_lock)
         {
-            if (++_ready < plan.Nodes.Length) return;
+            _readyLines.Add(line);
+            if (_readyLines.Count < plan.Nodes.Length) return;
         }
 
         _output.WriteLine($"cluster ready nodes={plan.Nodes.Length}");
+        if (Greeting is not null)
+            _output.WriteLine(Greeting(_readyLines.Select(ready => FieldOf(ready, "resp=")), FieldOf(_readyLines.Min!, "http=")));
         _output.Flush();
     }
+
+    private static string FieldOf(string readyLine, string name) =>
+        readyLine.Split(' ').First(field => field.StartsWith(name, StringComparison.Ordinal))[name.Length..];
 
     private void EndCounted(LocalProcess process, bool wasReady)
     {

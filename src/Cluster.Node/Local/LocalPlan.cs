@@ -6,7 +6,13 @@ using Cluster.Storage.Memory;
 namespace Cluster.Node.Local;
 
 /// <summary>One node of a local cluster: its name and the arguments of its process.</summary>
-internal sealed record LocalNode(string Name, ImmutableArray<string> Arguments);
+internal sealed record LocalNode(string Name, ImmutableArray<string> Arguments)
+{
+    public string Folder { get; init; } = "";
+
+    /// <summary>The settings among those arguments that the user has not given.</summary>
+    public IReadOnlyDictionary<string, string> Own { get; init; } = ImmutableDictionary<string, string>.Empty;
+}
 
 /// <summary>
 /// The nodes of a local cluster: names node-1 … node-N, folders DIR/node-1 …, and ports that count up from the configured ones
@@ -14,42 +20,48 @@ internal sealed record LocalNode(string Name, ImmutableArray<string> Arguments);
 /// </summary>
 internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
 {
-    private const string SeedNodesKey = "akka.cluster.seed-nodes";
+    private const string SeedNodesKey = "akka.cluster.seed-nodes", ExpectKey = "cluster.bootstrap-expect";
 
     /// <exception cref="SettingsException">A definition is invalid. No process has been started.</exception>
-    public static LocalPlan Create(int nodes, IReadOnlyList<string> definitions, string? dataDir)
+    public static LocalPlan Create(int nodes, IReadOnlyList<string> definitions, string? dataDir, IReadOnlyList<string>? files = null)
     {
-        var loaded = SettingsLoader.Load([], definitions, dataDir);
+        if (nodes is < 1 or > 9) throw new SettingsException($"--nodes: expected a number from 1 to 9, got {nodes}");
+        var loaded = SettingsLoader.Load(files ?? [], definitions, dataDir);
         var settings = loaded.Settings;
         if (settings.Remoting.Port == 0)
             throw new SettingsException(
                 "akka.remote.dot-netty.tcp.port: `cluster local` needs a fixed port, so that the nodes can find each other");
         CheckPorts(settings, nodes);
-        long memory = Math.Max(MemoryPlan.OfContainer().Bytes / nodes, MemoryPlan.BytesMin);
-        var all = ImmutableArray.CreateBuilder<LocalNode>(nodes);
-        for (int i = 0; i < nodes; i++)
+        string[] given = [.. (files ?? []).SelectMany(file => new[] { "--config", file }), .. definitions.SelectMany(Define)];
+        return new LocalPlan([.. Enumerable.Range(0, nodes).Select(index =>
         {
-            string name = "node-" + (i + 1).ToString(CultureInfo.InvariantCulture);
-            var arguments = ImmutableArray.CreateBuilder<string>();
-            arguments.AddRange("node", "--data", Path.Combine(settings.DataDir, name));
-            // In rising priority: the defaults of `local`, the user's definitions, the per-node values.
-            Define(arguments, "cluster.bootstrap-expect", nodes.ToString(CultureInfo.InvariantCulture));
-            foreach (string definition in definitions) arguments.AddRange("-D", definition);
-            Define(arguments, "cluster.node-name", name);
-            if (settings.MemoryLimit is null) Define(arguments, "cluster.memory-limit", $"{memory >> 20}MiB");
-            Define(arguments, "cluster.resp.port", Port(settings.Resp.Port, i));
-            Define(arguments, "cluster.http.port", Port(settings.Http.Port, i));
-            if (settings.SentinelPort > 0) Define(arguments, "cluster.sentinel.port", Port(settings.SentinelPort, i));
-            Define(arguments, "akka.remote.dot-netty.tcp.port", Port(settings.Remoting.Port, i));
-            if (settings.SeedNodes.IsEmpty) Define(arguments, SeedNodesKey, Seeds(settings, nodes));
-            all.Add(new LocalNode(name, arguments.ToImmutable()));
-        }
-
-        return new LocalPlan(all.MoveToImmutable());
+            var own = SettingsOf(loaded, nodes, index);
+            string name = own["cluster.node-name"];
+            string folder = Path.Combine(settings.DataDir, name);
+            var last = own.SelectMany(setting => Define($"{setting.Key}={setting.Value}"));
+            return new LocalNode(name, ["node", "--data", folder, .. given, .. last]) { Folder = folder, Own = own };
+        })]);
     }
 
-    private static void Define(ImmutableArray<string>.Builder arguments, string key, string value) =>
-        arguments.AddRange("-D", $"{key}={value}");
+    private static Dictionary<string, string> SettingsOf(LoadedSettings loaded, int nodes, int index)
+    {
+        var settings = loaded.Settings;
+        var own = new Dictionary<string, string>
+        {
+            ["cluster.node-name"] = "node-" + (index + 1).ToString(CultureInfo.InvariantCulture),
+            ["cluster.resp.port"] = Port(settings.Resp.Port, index),
+            ["cluster.http.port"] = Port(settings.Http.Port, index),
+            ["akka.remote.dot-netty.tcp.port"] = Port(settings.Remoting.Port, index),
+        };
+        if (!loaded.IsGiven(ExpectKey)) own[ExpectKey] = nodes.ToString(CultureInfo.InvariantCulture);
+        if (settings.MemoryLimit is null)
+            own["cluster.memory-limit"] = $"{Math.Max(MemoryPlan.OfContainer().Bytes / nodes, MemoryPlan.BytesMin) >> 20}MiB";
+        if (settings.SentinelPort > 0) own["cluster.sentinel.port"] = Port(settings.SentinelPort, index);
+        if (settings.SeedNodes.IsEmpty) own[SeedNodesKey] = Seeds(settings, nodes);
+        return own;
+    }
+
+    private static string[] Define(string definition) => ["-D", definition];
 
     private static string Port(int first, int index) => (first == 0 ? 0 : first + index).ToString(CultureInfo.InvariantCulture);
 

@@ -19,8 +19,9 @@ internal static class ClusterProgram
         output.NewLine = errors.NewLine = "\n"; // the same output on every system
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
-        bool isNode = WithVerb(arguments)[0] == "node";
+        bool isNode = WithVerb(arguments)[0] is "node" or StartVerb.Name;
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
+        root.Add(StartVerb.Create());
         root.Add(NodeVerb.Create());
         if (!isNode) AddOtherVerbs(root, arguments);
         if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);
@@ -52,6 +53,8 @@ internal static class ClusterProgram
         root.Add(LocalVerb.Create());
         root.Add(StatusVerb.Create());
         root.Add(StatusVerb.CreateNodes());
+        root.Add(TokenVerb.Create());
+        root.Add(ConfigVerb.Create());
         root.Add(TopVerb.Create());
         root.Add(DiagnoseVerb.Create());
         root.Add(VerifyVerb.Create());

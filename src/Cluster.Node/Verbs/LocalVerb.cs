@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Node.Local;
 
 namespace Cluster.Node.Verbs;
@@ -20,19 +19,21 @@ internal static class LocalVerb
         var standalone = SharedOptions.Standalone();
         var command = new Command("local", "Runs a cluster on this machine, for trials and tests.")
             { nodes, data, standalone, definitions };
-        command.SetAction(async parsed =>
+        command.SetAction(parsed =>
         {
-            int count = parsed.GetValue(nodes);
-            if (count is < 1 or > 9) throw new SettingsException($"--nodes: expected a number from 1 to 9, got {count}");
-            using var signals = new StopSignals(HangUp.Stops);
             string[] settings = SharedOptions.WithStandalone(parsed.GetValue(standalone), parsed.GetValue(definitions)!);
-            var plan = LocalPlan.Create(count, settings, parsed.GetValue(data));
-            var console = parsed.InvocationConfiguration;
-            using var output = new ServerOutput(console.Output, console.Error);
-            using var errors = new ServerOutput(console.Error, console.Error);
-            await using var cluster = new LocalCluster(plan, output, errors);
-            return await cluster.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
+            return RunAsync(LocalPlan.Create(parsed.GetValue(nodes), settings, parsed.GetValue(data)), parsed.InvocationConfiguration);
         });
         return command;
+    }
+
+    public static async Task<int> RunAsync(
+        LocalPlan plan, InvocationConfiguration console, Func<IEnumerable<string>, string, string>? greeting = null)
+    {
+        using var signals = new StopSignals(HangUp.Stops);
+        using var output = new ServerOutput(console.Output, console.Error);
+        using var errors = new ServerOutput(console.Error, console.Error);
+        await using var cluster = new LocalCluster(plan, output, errors) { Greeting = greeting };
+        return await cluster.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
     }
 }

@@ -11,12 +11,7 @@ internal static class NodeVerb
 {
     public static Command Create()
     {
-        var config = new Option<string[]>("--config")
-        {
-            Description = "A configuration file; may be repeated, later files override earlier ones.",
-            HelpName = "FILE",
-            DefaultValueFactory = _ => [],
-        };
+        var config = SharedOptions.Config();
         var data = SharedOptions.Data();
         var definitions = SharedOptions.Definitions();
         var standalone = SharedOptions.Standalone();
@@ -31,7 +26,9 @@ internal static class NodeVerb
         return command;
     }
 
-    private static async Task<int> RunAsync(LoadedSettings loaded, bool withParent, InvocationConfiguration console)
+    /// <param name="prepare">Gets the node before it starts.</param>
+    public static async Task<int> RunAsync(
+        LoadedSettings loaded, bool withParent, InvocationConfiguration console, Action<NodeHost>? prepare = null)
     {
         // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
         using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: withParent);
@@ -45,8 +42,14 @@ internal static class NodeVerb
         using var otlp = loaded.Settings.Telemetry.OtlpEndpoint is null
             ? null
             : new OtlpExport(loaded.Settings, level, log.CreateLogger("otlp"));
-        await using var host = new NodeHost(loaded, output, new LoggerFactory(otlp is null ? [log] : [log, otlp])) { OwnsProcess = true };
-        await host.StartAsync().ConfigureAwait(false);
-        return await host.RunAsync(stopAsked).ConfigureAwait(false);
+        while (true)
+        {
+            var logs = new LoggerFactory(otlp is null ? [log] : [log, otlp]);
+            await using var host = new NodeHost(loaded, output, logs) { OwnsProcess = true };
+            prepare?.Invoke(host);
+            await host.StartAsync().ConfigureAwait(false);
+            int code = await host.RunAsync(stopAsked).ConfigureAwait(false);
+            if (!host.IsOutdated || stopAsked.IsCompleted) return code;
+        }
     }
 }

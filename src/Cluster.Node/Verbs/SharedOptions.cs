@@ -5,6 +5,13 @@ namespace Cluster.Node.Verbs;
 /// <summary>Options shared by several verbs.</summary>
 internal static class SharedOptions
 {
+    public static Option<string[]> Config() => new("--config")
+    {
+        Description = "A configuration file; may be repeated, later files override earlier ones.",
+        HelpName = "FILE",
+        DefaultValueFactory = _ => [],
+    };
+
     public static Option<string?> Data() => new("--data")
     {
         Description = "Data folder; overrides cluster.data-dir.",
@@ -12,10 +19,10 @@ internal static class SharedOptions
     };
 
     /// <summary>For a verb that uses the client port.</summary>
-    public static Option<string> At() => Address("127.0.0.1:7379");
+    public static Option<string> At() => Address("127.0.0.1:7379", isClientPort: true);
 
     /// <summary>For a verb that uses the HTTP port.</summary>
-    public static Option<string> Http() => Address("127.0.0.1:8379");
+    public static Option<string> Http() => Address("127.0.0.1:8379", isClientPort: false);
 
     public static Option<bool> Json() => new("--json") { Description = "Prints JSON." };
 
@@ -45,11 +52,13 @@ internal static class SharedOptions
         DefaultValueFactory = _ => [],
     };
 
-    private static Option<string> Address(string local) => new("--at", "--http")
+    private static Option<string> Address(string loopback, bool isClientPort) => new("--at", "--http")
     {
         Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS; or set CLUSTER_AT. "
             + $"Credentials are read from {AdminClient.UserVariable} and {AdminClient.PasswordVariable}.",
         HelpName = "HOST:PORT",
-        DefaultValueFactory = _ => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address ? address : local,
+        DefaultValueFactory = _ => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address
+            ? address
+            : LocalAccess.OfMachine?.AddressOf(isClientPort) ?? loopback,
     };
 }

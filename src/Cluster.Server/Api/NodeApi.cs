@@ -3,7 +3,9 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
 using Cluster.Server.Api.Slots;
@@ -68,6 +70,7 @@ internal sealed class NodeApi(
             new(Get, "/api/archive/verify", context => Restore?.VerifyAsync(context) ?? NotFoundAsync(context), Right.Admin),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
+        .. Group(NotAllowedAsync, [.. new ConfigEndpoint(resp, health.Settings).Routes(), .. new JoinEndpoint(resp).Routes()]),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),

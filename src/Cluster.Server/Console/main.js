@@ -12,6 +12,7 @@ import { loadPage } from './load.js';
 import { nodePage } from './node.js';
 import { overviewPage } from './overview.js';
 import { button, empty, field, form, heading, input, link, notice, problem, prose, waiting } from './parts.js';
+import { settingsPage } from './settings.js';
 import { shardsPage } from './shards.js';
 import { sqlPage } from './sql.js';
 import { slotsPage, sqlitePage } from './stores.js';
@@ -31,6 +32,7 @@ const routes = [
   { path: 'journals', section: 'Data', tab: 'Journals', right: 'keys', page: journalsPage },
   { path: 'slots', section: 'Data', tab: 'Slots', right: 'view', page: slotsPage },
   { path: 'time', section: 'Time', right: 'view', page: timePage },
+  { path: 'settings', section: 'Settings', right: 'view', page: settingsPage },
 ];
 
 const [sections, state, banner] = [h('nav', { 'aria-label': 'Sections' }), h('div', 'state'), h('div', 'banner')];

@@ -12,6 +12,7 @@ using Cluster.Node.Http;
 using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Metrics;
@@ -47,7 +48,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
-    private readonly LoadedSettings _loaded;
+    private readonly NodeSettings _configuration;
     private readonly ClusterSettings _settings;
     private readonly TextWriter _output;
     private readonly ILoggerFactory _logs;
@@ -58,6 +59,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly PeerClient _peers;
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<NodeEntry> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _outdated = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
     /// <summary>The time source for all shard timers.</summary>
     private readonly TimeProvider _time = BootClock.Instance ?? TimeProvider.System;
@@ -80,17 +82,22 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private WatchedFile? _secretFile;
     private WatchedFile? _aclFile;
     private NodeCertificate? _certificate;
+    private CertificateIssuer? _issuer;
+    private SharedConfig? _founding;
     private NodeContext? _node;
     private ClockService? _clockKeeper;
     private Task _becomingReady = Task.CompletedTask;
     private volatile bool _stopping;
     private int _started;
 
+    /// <param name="own">What the node's files say. The settings that its cluster stores override them.</param>
     /// <param name="logs">Disposed with the node.</param>
-    public NodeHost(LoadedSettings loaded, TextWriter output, ILoggerFactory logs)
+    /// <exception cref="SettingsException">The cluster's settings do not fit those of the node.</exception>
+    public NodeHost(LoadedSettings own, TextWriter output, ILoggerFactory logs)
     {
-        _loaded = loaded;
-        _settings = loaded.Settings;
+        var stored = StoredTopology.In(own.Settings.DataDir);
+        _configuration = new NodeSettings(own, stored is null ? null : SharedDocument.SettingsOf(stored));
+        _settings = _configuration.InForce.Settings;
         _clocks = new NodeClocks(new HybridClock(_time, _settings.MaxClockSkew), Random.Shared.NextInt64(1, long.MaxValue))
         {
             TrustsOwnClock = _settings.TrustClock,
@@ -106,6 +113,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     /// <summary>In place of the configured seed nodes. The list may change.</summary>
     public IReadOnlyList<string>? Seeds { get; init; }
+
+    /// <summary>Gives lines that follow the ready line.</summary>
+    public Func<NodeEntry, IEnumerable<string>> Greeting { get; set; } = static _ => [];
+
+    /// <summary>It has joined a cluster with other settings, and has opened no shard. A new host on its folder gets those (M46).</summary>
+    public bool IsOutdated => _outdated.Task.IsCompleted;
 
     /// <summary>Null until the ActorSystem runs.</summary>
     public NodeContext? Context => _node;
@@ -140,7 +153,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <exception cref="SettingsException">The node cannot start as configured.</exception>
     public async Task StartAsync()
     {
-        foreach (string warning in _loaded.Warnings) _log.LogWarning("{Warning}", warning);
+        foreach (string warning in _configuration.InForce.Warnings) _log.LogWarning("{Warning}", warning);
         _memory = NodeMemory.Start(_settings, OwnsProcess, _logs.CreateLogger("memory"));
         _storage = NodeStorage.Open(_settings, _logs);
         EventLoops.Count = _storage.Threads.EventLoops;
@@ -158,8 +171,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Identity = _settings.Identity,
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
-            BeginsReadOnly = _settings.RespReadOnly,
-            Access = new AccessControl(_settings.RespPassword.Hashes),
+            HasReadOnlySetting = _settings.RespReadOnly,
+            IsReadOnlyForReaders = _settings.ReadDatabases is not null || _settings.Defaults.Length > 0,
+            Access = new AccessControl(_settings.RespPassword.Hashes) { Secret = _settings.RespAcceptsSecret ? _settings.Secret : null },
+            Settings = _configuration,
             Audit = new AuditLog(_logs.CreateLogger("audit")),
             Ports = Ports,
             KeyScope = _settings.KeyScope,
@@ -171,22 +186,26 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             WriteTimeout = _settings.WriteTimeout,
             TraceOneIn = _settings.Telemetry.TraceOneIn,
         };
+        if (_settings.Authority is { IssuesOwn: true }) _issuer = new CertificateIssuer(_settings, _log, TimeProvider.System);
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
-        var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology));
+        var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology) { Issuer = _issuer });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
         _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         _bucketExpiry = new ExpirySchedule(_resp.Node, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
+        _health.Settings = new SettingsWatch(_resp, _configuration, _peers, () => _node?.Topology?.Content);
         _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
+        if (stored is null && _settings.Defaults.Length > 0)
+            _founding = SharedDocument.Founding(StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.FirstUsers, _resp.Access));
         HttpExposure.Watch(_settings, _resp.Access, _log);
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
-        _actors = new ActorSystemRunner(_settings, _loaded.AkkaConfig, _certificate, _logs, Populate);
+        _actors = new ActorSystemRunner(_settings, _configuration.InForce.AkkaConfig, _certificate, _logs, Populate);
         var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _api, _peers, _logs, _certificate, _memory));
         try
         {
@@ -314,6 +333,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Shards = _settings.Shards,
                 Replicas = _settings.Replicas,
                 ReadDatabases = _settings.ReadDatabases,
+                Founding = _founding,
                 Levels = _levels,
                 // A closed port is dialled five times a second. A dial to a machine that was off must time out first.
                 DialWait = TimeSpan.FromSeconds(_settings.Remoting.Port == 0 ? 0 : SettingsRules.IsLoopback(address.Host!) ? 1 : 5),
@@ -341,7 +361,13 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Runs off the dispatchers. Each shard's recovery starts with its actor.</summary>
     private HostedShards OpenShards(TopologyContent topology)
     {
-        _storage!.BelongTo(topology.ClusterId);
+        if (_storage!.State.ClusterId is null && !_configuration.Fit(SharedDocument.SettingsOf(topology)))
+        {
+            _outdated.SetResult();
+            throw new OperationCanceledException("the cluster has other settings");
+        }
+
+        _storage.BelongTo(topology.ClusterId);
         if (_settings.NamesShards && _settings.Shards != topology.FirstShardCount && _settings.Shards != topology.Map.Serving.Length)
             _log.LogWarning("cluster.shards = {Wanted} has no effect: this cluster was formed with {Shards}. "
                 + "`cluster reshard` changes the count", _settings.Shards, topology.FirstShardCount);
@@ -378,13 +404,13 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
 
-    /// <summary>Runs until asked to stop and returns the exit code.</summary>
+    /// <summary>Runs until it is asked to stop or <see cref="IsOutdated"/>, and returns the exit code.</summary>
     /// <exception cref="NodeRefusedException">The cluster or the node's own data conflicts with its configuration.</exception>
     public async Task<int> RunAsync(Task stopAsked)
     {
-        var first = await Task.WhenAny(stopAsked, _refused.Task).ConfigureAwait(false);
+        var first = await Task.WhenAny(stopAsked, _refused.Task, _outdated.Task).ConfigureAwait(false);
         if (first == _refused.Task) throw new NodeRefusedException(await _refused.Task.ConfigureAwait(false));
-        _log.LogInformation("stopping");
+        _log.LogInformation("{Text}", IsOutdated ? "starting again, with the settings of the cluster" : "stopping");
         return ExitCode.Ok;
     }
 
@@ -399,6 +425,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _recording?.Dispose();
         _secretFile?.Dispose();
         _aclFile?.Dispose();
+        _issuer?.Dispose();
         _certificate?.Dispose();
         _health.NotReadyBecause = "stopping";
         _node?.Replicas.IsStopping = true;
@@ -484,7 +511,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _ready.SetResult(_node.Contact.Self);
         await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}")
             .ConfigureAwait(false);
+        foreach (string line in Greeting(_node.Contact.Self)) await _output.WriteLineAsync(line).ConfigureAwait(false);
         await _output.FlushAsync().ConfigureAwait(false);
+        await _health.Settings!.LogAsync(_log).ConfigureAwait(false);
     }
 
     private static int LeaderlessShards(ShardDirectory directory) => directory.Serving.Count(static cell => cell.Leadership.Leader is null);

@@ -14,8 +14,6 @@ internal sealed record Caller(User? User, Func<bool> IsValid)
 {
     private const string AnonymousName = "(anonymous)";
 
-    private static readonly User SecretHolder = new(UserRules.Everything("(secret)"));
-
     /// <summary>Another node. The node that a client has reached checks its rights and filters the reply.</summary>
     public static Caller Node { get; } = new(new User(UserRules.Everything("(node)")), () => true);
 
@@ -38,7 +36,7 @@ internal sealed record Caller(User? User, Func<bool> IsValid)
 
     public static Caller Anonymous(User? user) => new(user, () => true) { IsAnonymous = true };
 
-    public static Caller WithSecret(Func<bool> isValid) => new(SecretHolder, isValid);
+    public static Caller WithSecret(Func<bool> isValid) => new(User.SecretHolder, isValid);
 
     /// <summary>The writer of a database knows only the caller's name.</summary>
     public static string WhyOnlyReadsSql(string name) =>

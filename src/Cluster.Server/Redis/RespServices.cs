@@ -12,6 +12,7 @@ using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
 using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -61,6 +62,12 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Null while users and settings belong to this node.</summary>
     internal SharedCommit? Share { get; set; }
 
+    /// <summary>The same, also before the cluster keeps anything. The first change makes it keep all later ones.</summary>
+    internal SharedCommit? Commit { get; set; }
+
+    /// <summary>Null for a port that has no node behind it.</summary>
+    internal NodeSettings? Settings { get; init; }
+
     /// <summary>Returns null until the node listens.</summary>
     internal Func<PortsDocument?> Ports { get; init; } = static () => null;
 
@@ -68,7 +75,12 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     public TimeSpan MaxStaleness { get; init; }
 
     /// <summary>cluster.resp.readonly</summary>
-    internal bool BeginsReadOnly { get; init; }
+    internal bool HasReadOnlySetting { get; init; }
+
+    /// <summary>That setting was meant for a reader, so it ends when the node is a voter.</summary>
+    internal bool IsReadOnlyForReaders { get; init; }
+
+    internal bool BeginsReadOnly => HasReadOnlySetting && !(IsReadOnlyForReaders && Topology.Current.Find(NodeId) is { IsReader: false });
 
     /// <summary>The key scope of new connections.</summary>
     public KeyScope KeyScope { get; set; }

@@ -98,7 +98,9 @@ public sealed record ArchiveTarget
     {
         try
         {
-            return StoreAddress.Parse(url);
+            // Other nodes have other working directories.
+            var address = StoreAddress.Parse(url);
+            return reader.Spelled(Url, address, address.Folder ?? url);
         }
         catch (ObjectStoreException e)
         {

@@ -9,6 +9,8 @@ internal static class ClientSettings
 {
     public const string PasswordKey = "cluster.resp.password";
     public const string AclFileKey = "cluster.resp.acl-file";
+    public const string FirstUsersKey = "cluster.resp.first-users";
+    public const string NotificationsKey = "cluster.resp.notify-keyspace-events";
 
     /// <summary>Enough for one command of the maximum size.</summary>
     private const long AutoMemoryBytesMin = 512L << 20;
@@ -54,13 +56,14 @@ internal static class ClientSettings
         reader.Size("cluster.maxmemory", 0, 1L << 60),
         reader.Choice("cluster.maxmemory-policy", EvictionPolicy.All.Select(policy => (policy.Name, policy)).ToArray()));
 
-    public static NotificationFlags Notifications(SettingsReader reader)
-    {
-        const string key = "cluster.resp.notify-keyspace-events";
-        return NotificationFlags.TryParse(reader.Text(key), out var flags)
-            ? flags
-            : throw reader.Wrong(key, $"letters of {NotificationFlags.Allowed}");
-    }
+    public static NotificationFlags Notifications(SettingsReader reader) =>
+        NotificationFlags.TryParse(reader.Text(NotificationsKey), out var flags)
+            ? reader.Spelled(NotificationsKey, flags, flags.ToString())
+            : throw reader.Wrong(NotificationsKey, $"letters of {NotificationFlags.Allowed}");
+
+    public static string[] FirstUsers(SettingsReader reader) => reader.IsList(FirstUsersKey)
+        ? [.. reader.TextList(FirstUsersKey, "a list")]
+        : throw reader.WrongSecret(FirstUsersKey, "a list of lines such as \"user NAME RULE ...\"");
 
     private static TimeSpan Timeout(SettingsReader reader, string key, TimeSpan max)
     {

@@ -18,6 +18,9 @@ public sealed record Endpoint(string Host, int Port);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterSettings
 {
+    /// <summary>The name of a set, or empty.</summary>
+    internal string Defaults { get; init; } = "";
+
     public required string Name { get; init; }
 
     public required string NodeName { get; init; }
@@ -64,6 +67,8 @@ public sealed record ClusterSettings
 
     internal TimeSpan KeepRetiredShards { get; init; }
 
+    internal bool DrainKeepsCopies { get; init; }
+
     public required int MovesPerNode { get; init; }
 
     /// <summary>Zero disables leader balancing.</summary>
@@ -107,6 +112,8 @@ public sealed record ClusterSettings
 
     internal bool FeedsWholeStrings { get; init; } = true;
 
+    internal bool AllDatabases { get; init; }
+
     /// <summary>0 turns the scrub off.</summary>
     public long ScrubBytesPerSecond { get; init; }
 
@@ -129,6 +136,8 @@ public sealed record ClusterSettings
 
     public required TlsFiles Tls { get; init; }
 
+    internal AuthorityFiles? Authority { get; init; }
+
     /// <summary>Remoting is encrypted, by <see cref="Tls"/> or by Akka's own keys.</summary>
     public required bool EnableSsl { get; init; }
 
@@ -140,6 +149,11 @@ public sealed record ClusterSettings
 
     /// <summary>Full path, or empty.</summary>
     public required string AclFile { get; init; }
+
+    /// <summary>Lines of an ACL file.</summary>
+    internal string[] FirstUsers { get; init; } = [];
+
+    internal bool RespAcceptsSecret { get; init; }
 
     public required ClientLimits ClientLimits { get; init; }
 
@@ -163,6 +177,9 @@ public sealed record ClusterSettings
     public required IReadOnlyList<string> HttpAllowedHosts { get; init; }
 
     public bool HttpRequireCredentials { get; init; }
+
+    /// <summary>require-credentials = auto</summary>
+    internal bool HttpFollowsClients { get; init; }
 
     internal bool HttpAnonymousWrites { get; init; }
 

@@ -17,6 +17,8 @@ internal sealed record ConfigLayer(string Origin, Config Config)
     /// <summary>Returns " (line 3)" for a key from a file, otherwise an empty string.</summary>
     public string LineOf(string key) => IsFile && Config.GetValue(key) is SourceValue value ? $" ({value.Line})" : "";
 
+    public ConfigLayer Without(HashSet<string> keys) => Config.IsEmpty ? this : this with { Config = KeyPaths.Without(Config, keys) };
+
     public static ConfigLayer FromFile(string path)
     {
         var files = new HoconFiles(path);

@@ -38,6 +38,12 @@ internal static partial class Definition
 
     public static Config OfText(string key, string text) => ConfigLayer.Parse($"{key} = {Quote(text)}", $"-D {key}");
 
+    public static string ListOf(IEnumerable<string> texts) => $"[{string.Join(", ", texts.Select(Quote))}]";
+
+    /// <summary>A file with the values that <see cref="SettingsReader.Values"/> has, or that -D takes.</summary>
+    public static string FileOf(IEnumerable<KeyValuePair<string, string>> values) => string.Concat(values.Select(setting =>
+        $"{setting.Key} = {(IsCompound(setting.Value) ? setting.Value : Quote(setting.Value))}\n"));
+
     public static string Quote(string text)
     {
         var quoted = new StringBuilder("\"");

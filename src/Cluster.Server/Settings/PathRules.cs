@@ -7,7 +7,7 @@ internal static class PathRules
     [
         "cluster.data-dir", "cluster.secret-file", "cluster.tls.certificate", "cluster.tls.key", "cluster.archive.url",
         "cluster.archive.test-restore-identity", "cluster.persistence.journal.folder", "cluster.persistence.snapshot-store.folder",
-        "cluster.sqlite.dir", ClientSettings.AclFileKey,
+        "cluster.sqlite.dir", ClientSettings.AclFileKey, AuthorityFiles.CertificatesKey, AuthorityFiles.KeyKey,
     ];
 
     public static void Check(SettingsReader reader)

@@ -42,6 +42,21 @@ internal static class Quantities
         }
     }
 
+    /// <summary>In the largest unit that loses nothing.</summary>
+    public static string TextOf(TimeSpan time) => time == TimeSpan.Zero ? "0s" : InLargestUnit(
+        time.Ticks, (TimeSpan.TicksPerDay, "d"), (TimeSpan.TicksPerHour, "h"), (TimeSpan.TicksPerMinute, "m"),
+        (TimeSpan.TicksPerSecond, "s"), (TimeSpan.TicksPerMillisecond, "ms"), (1, "00ns"));
+
+    /// <inheritdoc cref="TextOf(TimeSpan)"/>
+    public static string TextOf(long bytes) =>
+        bytes == 0 ? "0" : InLargestUnit(bytes, (1L << 30, "GiB"), (1L << 20, "MiB"), (1L << 10, "KiB"), (1, "B"));
+
+    private static string InLargestUnit(long count, params (long Size, string Name)[] units)
+    {
+        var (size, name) = units.First(unit => count % unit.Size == 0);
+        return (count / size).ToString(CultureInfo.InvariantCulture) + name;
+    }
+
     private static (string Number, string Unit) Split(string text)
     {
         int end = text.AsSpan().LastIndexOfAnyInRange('0', '9') + 1;

@@ -20,7 +20,19 @@ namespace Cluster.Node.Configuration;
 /// <param name="AkkaConfig">The ActorSystem's configuration. It omits the seed nodes, because the node decides when to join.</param>
 /// <param name="Warnings">One line each, for the log.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings);
+public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings)
+{
+    /// <summary>What the user has given, with the highest priority first.</summary>
+    internal IReadOnlyList<ConfigLayer> Layers { get; init; } = [];
+
+    /// <inheritdoc cref="SettingsReader.Values"/>
+    internal IReadOnlyDictionary<string, string> Values { private get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The key must be one that a node reads. Its value may be a secret.</summary>
+    internal string ValueOf(string key) => Values[key];
+
+    internal bool IsGiven(string key) => Layers.Any(layer => layer.Config.HasPath(key));
+}
 
 /// <summary>Merges the layers, validates every key and reads the settings.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -32,6 +44,7 @@ public static class SettingsLoader
     private const string TlsPasswordKey = "cluster.tls.password";
     private const string RetiredKey = "cluster.loop-affinity";
     private const string EnableSslKey = "akka.remote.dot-netty.tcp.enable-ssl";
+    private const string TrustedRootsKey = "akka.remote.dot-netty.tcp.ssl.trusted-roots-path";
 
     /// <summary>Cannot be overridden: stored data is unreadable without these bindings.</summary>
     private const string StoredFormats = """
@@ -44,28 +57,36 @@ public static class SettingsLoader
     /// <param name="dataDir">Overrides all of them.</param>
     /// <exception cref="SettingsException">With one line for the operator.</exception>
     public static LoadedSettings Load(IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir) =>
-        Load(files, definitions, dataDir, out _);
+        Load(LayersOf(files, definitions, dataDir));
 
     internal static Config Reference { get; } = ReadReference();
 
-    internal static LoadedSettings Load(
-        IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir, out IReadOnlySet<string> keysRead)
+    /// <summary>The highest priority comes first.</summary>
+    internal static List<ConfigLayer> LayersOf(IReadOnlyList<string> files, IReadOnlyList<string> definitions, string? dataDir)
     {
-        // Highest priority first.
         var layers = new List<ConfigLayer>();
         if (dataDir is not null) layers.Add(new ConfigLayer("--data", Definition.OfText("cluster.data-dir", dataDir)));
         layers.AddRange(definitions.Select(Definition.Parse).Reverse());
         layers.AddRange(files.Select(ConfigLayer.FromFile).Reverse());
+        return layers;
+    }
 
-        var warnings = layers.SelectMany(layer => layer.Warnings).ToList();
-        foreach (var layer in layers) CheckKeys(layer, warnings);
+    /// <summary>Reads single values before the settings are complete. It knows no set of defaults.</summary>
+    internal static SettingsReader Peek(IReadOnlyList<ConfigLayer> layers) => new(Merge(layers).SafeWithFallback(Reference), layers);
 
-        var given = Config.Empty;
-        foreach (var layer in layers) given = given.SafeWithFallback(layer.Config);
+    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> own) => Load(own, out _);
 
+    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> own, out IReadOnlySet<string> keysRead)
+    {
+        var warnings = own.SelectMany(layer => layer.Warnings).ToList();
+        foreach (var layer in own) CheckKeys(layer, warnings);
+
+        bool namesSet = own.Any(layer => layer.Config.HasPath(DefaultSets.Key));
+        var layers = namesSet && DefaultSets.ChosenBy(Peek(own)) is { } set ? [.. own, set] : own;
+        var given = Merge(layers);
         var reader = new SettingsReader(given.SafeWithFallback(Reference), layers) { Warnings = warnings };
         PathRules.Check(reader);
-        var settings = Read(reader);
+        var settings = Read(reader, mayNameShards: own.Any(layer => layer.Config.HasPath("cluster.shards")));
         var merged = AkkaOverrides.Apply(given, layers, reader, settings.EnableSsl);
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
@@ -77,15 +98,20 @@ public static class SettingsLoader
             {SeedNodesKey} = []
             {SecretKey} = ""
             {RespPasswordKey} = ""
+            {ClientSettings.FirstUsersKey} = []
             {TlsPasswordKey} = ""
             cluster.archive.access-key = ""
             cluster.archive.secret-key = ""
             cluster.archive.heartbeat-url = ""
             {EnableSslKey} = {(settings.EnableSsl ? "on" : "off")}
             """).WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
+        if (settings.Authority is { } authority) akka = akka.WithFallback(Definition.OfText(TrustedRootsKey, authority.Certificates));
         // Flatten to one tree: Akka would re-merge a chain of fallbacks for every section it reads.
-        return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]);
+        return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]) { Layers = own, Values = reader.Values };
     }
+
+    private static Config Merge(IEnumerable<ConfigLayer> layers) =>
+        layers.Aggregate(Config.Empty, (higher, layer) => higher.SafeWithFallback(layer.Config));
 
     private static Config ReadReference()
     {
@@ -93,19 +119,24 @@ public static class SettingsLoader
         return HoconParser.Parse(resource.ReadToEnd());
     }
 
-    private static ClusterSettings Read(SettingsReader reader)
+    private static ClusterSettings Read(SettingsReader reader, bool mayNameShards)
     {
         var seeds = reader.TextList(SeedNodesKey, "a list of addresses, [\"akka.tcp://NAME@HOST:PORT\", …]");
         int expect = BootstrapExpect(reader, seeds.Count);
         int? readDatabases = ReadDatabases(reader);
+        var authority = AuthorityFiles.Read(reader);
+        var tls = Tls(reader, authority);
+        bool hasClientTls = reader.Switch("cluster.resp.tls");
+        bool? requiresCredentials = reader.SwitchOrAuto("cluster.http.require-credentials");
         return new ClusterSettings
         {
+            Defaults = reader.Text(DefaultSets.Key),
             Name = reader.Text("cluster.name"),
             NodeName = reader.Text("cluster.node-name"),
             DataDir = Folder(reader),
             Region = reader.Text("cluster.region"),
             Shards = ShardsOf(reader, expect),
-            NamesShards = reader.Text("cluster.shards") != "auto",
+            NamesShards = mayNameShards && reader.Text("cluster.shards") != "auto",
             Replicas = reader.Integer("cluster.replicas", 1, 7),
             ReadDatabases = readDatabases,
             BootstrapExpect = readDatabases is null ? expect : 0,
@@ -120,6 +151,7 @@ public static class SettingsLoader
             DownAfter = reader.Duration("cluster.down-after", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             KeepRetiredShards = reader.Duration("cluster.keep-retired-shards", TimeSpan.Zero, TimeSpan.FromDays(365)),
             ReplaceAfter = reader.Duration("cluster.replace-after", TimeSpan.Zero, TimeSpan.FromDays(365)),
+            DrainKeepsCopies = reader.Switch("cluster.drain-keeps-copies"),
             MovesPerNode = reader.Integer("cluster.moves-per-node", 1, 1024),
             BalanceLeadersAfter = reader.Duration("cluster.balance-leaders-after", TimeSpan.Zero, TimeSpan.FromDays(1)),
             CommitLagMax = reader.Duration("cluster.commit-lag-max", TimeSpan.Zero, TimeSpan.FromMinutes(10)),
@@ -154,28 +186,33 @@ public static class SettingsLoader
             Identity = reader.Choice("cluster.identity", ("cluster", Identity.Cluster), ("standalone", Identity.Standalone)),
             ReportsHeap = reader.Choice("cluster.used-memory", ("data", false), ("heap", true)),
             FeedsWholeStrings = reader.Choice("cluster.feed-large-strings", ("value", true), ("length", false)),
+            AllDatabases = reader.Switch("cluster.all-databases"),
             KeyScope = reader.Choice(
                 "cluster.key-scope", ("auto", KeyScope.Auto), ("cluster", KeyScope.Cluster), ("node", KeyScope.Node)),
             Secret = SecretOf(reader, out string secretFile),
             SecretFile = secretFile,
-            Tls = Tls(reader),
-            EnableSsl = reader.Switch(EnableSslKey) | reader.Text("cluster.tls.certificate").Length > 0,
+            Tls = tls,
+            Authority = authority,
+            EnableSsl = reader.Switch(EnableSslKey) | tls.AreGiven,
             AllowInsecure = reader.Switch("cluster.allow-insecure"),
             Resp = new Endpoint(reader.Text("cluster.resp.host"), reader.Port("cluster.resp.port")),
             RespPassword = ClientSettings.Passwords(reader),
             AclFile = PathOf(reader.Text(ClientSettings.AclFileKey)),
+            FirstUsers = ClientSettings.FirstUsers(reader),
+            RespAcceptsSecret = reader.Switch("cluster.resp.accept-secret"),
             ClientLimits = ClientSettings.Limits(reader),
             Notifications = ClientSettings.Notifications(reader),
-            RespTls = reader.Switch("cluster.resp.tls"),
+            RespTls = hasClientTls,
             RespReadOnly = reader.Switch("cluster.resp.readonly"),
             SentinelPort = reader.Port("cluster.sentinel.port"),
             SentinelMasterName = reader.Text("cluster.sentinel.master-name"),
             RespAnnounced = new Endpoint(reader.Text("cluster.resp.announce-host"), reader.Port("cluster.resp.announce-port")),
             Http = new Endpoint(reader.Text("cluster.http.host"), reader.Port("cluster.http.port")),
             HttpAllowedHosts = reader.TextList("cluster.http.allowed-hosts", "a list of host names"),
-            HttpRequireCredentials = reader.Switch("cluster.http.require-credentials"),
+            HttpRequireCredentials = requiresCredentials == true,
+            HttpFollowsClients = requiresCredentials is null,
             HttpAnonymousWrites = reader.Switch("cluster.http.anonymous-writes"),
-            HttpRequireTls = reader.Switch("cluster.http.require-tls"),
+            HttpRequireTls = reader.SwitchOrAuto("cluster.http.require-tls") ?? hasClientTls,
             SharedConfig = reader.Switch("cluster.shared-config"),
             Remoting = new Endpoint(reader.Text("akka.remote.dot-netty.tcp.hostname"), reader.Port("akka.remote.dot-netty.tcp.port")),
             SeedNodes = [.. seeds.Select(WithCanonicalHost)],
@@ -202,7 +239,7 @@ public static class SettingsLoader
         return folders;
     }
 
-    private static string Folder(SettingsReader reader)
+    internal static string Folder(SettingsReader reader)
     {
         string folder = reader.Text("cluster.data-dir");
         if (folder.Length == 0) throw reader.Wrong("cluster.data-dir", "a folder");
@@ -210,9 +247,16 @@ public static class SettingsLoader
         return Path.GetFullPath(folder);
     }
 
-    private static TlsFiles Tls(SettingsReader reader) =>
-        new(PathOf(reader.Text("cluster.tls.certificate")), PathOf(reader.Text("cluster.tls.key")), reader.Text(TlsPasswordKey),
+    private static TlsFiles Tls(SettingsReader reader, AuthorityFiles? authority)
+    {
+        var given = new TlsFiles(
+            PathOf(reader.Text("cluster.tls.certificate")), PathOf(reader.Text("cluster.tls.key")), reader.Text(TlsPasswordKey),
             reader.Switch("cluster.tls.verify"));
+        if (authority is not { IssuesOwn: true }) return given;
+        return given is { Key: "", Password: "" }
+            ? given with { Certificate = Path.Combine(Folder(reader), AuthorityFiles.IssuedName) }
+            : throw new SettingsException("cluster.tls.key and cluster.tls.password need cluster.tls.certificate");
+    }
 
     private static string PathOf(string file) => file.Length == 0 ? "" : Path.GetFullPath(file);
 

@@ -9,10 +9,16 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 {
     public HashSet<string> KeysRead { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>What was read, in one spelling for each value: 1000ms and 1s are equal here. -D takes these texts.</summary>
+    public Dictionary<string, string> Values { get; } = new(StringComparer.Ordinal);
+
     /// <summary>One line each, for the log.</summary>
     public List<string> Warnings { get; init; } = [];
 
     public bool Has(string key) => merged.HasPath(key);
+
+    /// <summary>It is not left to reference.conf.</summary>
+    public bool IsGiven(string key) => layers.Any(layer => layer.Config.HasPath(key));
 
     public bool IsNull(string key) => merged.GetValue(key) is { } value && value.IsString() && value.GetString() is null;
 
@@ -23,19 +29,19 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     public string Text(string key)
     {
         KeysRead.Add(key);
-        if (layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.Credential is { } credential) return credential;
+        if (layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.Credential is { } credential) return Values[key] = credential;
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
         if (value is null || !value.IsString()) throw Wrong(key, "a string");
 
         // Akka reads a quoted "null" as null. Such a password must not disable authentication.
-        return value.GetString() ?? throw Wrong(key, "a string other than null");
+        return Values[key] = value.GetString() ?? throw Wrong(key, "a string other than null");
     }
 
     public int Integer(string key, int min, int max)
     {
         string text = Text(key);
         if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value) && value >= min && value <= max)
-            return value;
+            return Spelled(key, value, value.ToString(CultureInfo.InvariantCulture));
         throw Wrong(key, $"a whole number from {min} to {max}");
     }
 
@@ -43,10 +49,25 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 
     public bool Switch(string key) => Text(key) switch
     {
-        "on" or "true" => true,
-        "off" or "false" => false,
+        "on" or "true" => Spelled(key, true, "on"),
+        "off" or "false" => Spelled(key, false, "off"),
         _ => throw Wrong(key, "on or off"),
     };
+
+    /// <summary>Null for auto.</summary>
+    public bool? SwitchOrAuto(string key) => Text(key) switch
+    {
+        "auto" => null,
+        "on" or "true" or "off" or "false" => Switch(key),
+        _ => throw Wrong(key, "on or off, or auto"),
+    };
+
+    /// <summary>Notes the one spelling of a value, and returns the value.</summary>
+    public T Spelled<T>(string key, T value, string text)
+    {
+        Values[key] = text;
+        return value;
+    }
 
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
     {
@@ -57,7 +78,7 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
             if (isBare && BareDurations.IsMistake(key, value))
                 throw Wrong(key, "a duration with a unit, such as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
             if (isBare) Warnings.Add($"{key} has no unit and is read as milliseconds: {Show(value)}");
-            if (value >= min && value <= max) return value;
+            if (value >= min && value <= max) return Spelled(key, value, Quantities.TextOf(value));
         }
 
         throw Wrong(key, $"a duration from {Show(min)} to {Show(max)}, in ms, s, m, h or d");
@@ -65,7 +86,7 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 
     public long Size(string key, long min, long max)
     {
-        if (Quantities.Size(Text(key)) is { } value && value >= min && value <= max) return value;
+        if (Quantities.Size(Text(key)) is { } value && value >= min && value <= max) return Spelled(key, value, Quantities.TextOf(value));
         throw Wrong(key, $"a size from {min} to {max} bytes, as a whole number of bytes, KiB, MiB or GiB");
     }
 
@@ -82,7 +103,8 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         KeysRead.Add(key);
         var value = merged.HasPath(key) ? merged.GetValue(key) : null;
         if (value is null || value.IsString() || value.IsObject()) throw Wrong(key, expected);
-        return [.. value.GetStringList().Select(text => text ?? "")];
+        IReadOnlyList<string> list = [.. value.GetStringList().Select(text => text ?? "")];
+        return Spelled(key, list, Definition.ListOf(list.Order(StringComparer.Ordinal)));
     }
 
     public SettingsException Wrong(string key, string expected)

@@ -3,6 +3,11 @@ namespace Cluster.Server.Users;
 /// <summary>A user as its connections hold it. A change of its rules holds from their next command on.</summary>
 internal sealed class User
 {
+    public const string SecretName = "(secret)";
+
+    /// <summary>Whoever shows the shared secret could act as a node, and so has all rights.</summary>
+    public static readonly User SecretHolder = new(UserRules.Everything(SecretName));
+
     private volatile UserRules _rules = null!;
     private volatile Permissions? _restrictions;
 

@@ -39,7 +39,8 @@ internal static class AdminRules
         return order.Verb switch
         {
             AdminOperation.Drain when order.Argument == KeepCopies && LacksTakers(content, node, isHere) =>
-                ($"ERR {node.Name} is not drained, because shards would lose a copy: add a node first", null),
+                ($"ERR {node.Name} is not drained, because shards would lose a copy: add a node first, "
+                    + "or accept that with `cluster drain --lose-copies`", null),
             AdminOperation.Drain => Drain(content, node),
             AdminOperation.EndDrain => ("", content.WithMark(content.MarkOf(node.Id) with { Duty = NodeDuty.Serving })),
             AdminOperation.Replace when isHere(node.Id) =>

@@ -32,4 +32,7 @@ public static class FeatureLevels
 
     /// <summary>What holds for the whole cluster is committed once, such as its functions and its identity.</summary>
     public const int ClusterState = 8;
+
+    /// <summary>The users and settings in the topology may hold a set of defaults, and the settings of the whole cluster.</summary>
+    public const int StoredSettings = 9;
 }

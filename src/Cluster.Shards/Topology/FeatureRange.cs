@@ -12,7 +12,7 @@ public sealed record FeatureRange(int Lowest, int Highest)
     /// <summary>
     /// Raise the highest with each new entry in <see cref="FeatureLevels"/>, and the lowest when support for a level is dropped.
     /// </summary>
-    public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.ClusterState);
+    public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.StoredSettings);
 
     /// <summary>The range of a node that reports no levels.</summary>
     public static readonly FeatureRange Unsaid = new(FeatureLevels.First, FeatureLevels.First);

@@ -31,6 +31,9 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
     /// </summary>
     private int _level = levels.Highest;
 
+    /// <summary>Gives the users and settings of the new cluster for those of the old one.</summary>
+    internal Func<SharedConfig, SharedConfig> CarryOver { get; init; } = static same => same;
+
     public long Settle(RestoredCluster cluster, ShardStore shard, Term term, long timestamp)
     {
         if (shard.Log.Shard == ShardId.Meta) SettleTopology(cluster, shard, term, timestamp);
@@ -76,6 +79,8 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                 _level = known.Level;
                 return;
             }
+
+            if (_sharedConfig is not null) _sharedConfig = CarryOver(_sharedConfig);
         }
 
         meta.AppendTopology(term, timestamp, Topology(cluster).Encode());

@@ -41,6 +41,8 @@ internal sealed partial class NodeProcess : IDisposable
 
     public static NodeProcess Start(params string[] arguments) => Start(arguments, heapBytes: 0);
 
+    public static NodeProcess Start(string[] arguments, (string, string)[] variables) => Start(arguments, heapBytes: 0, variables);
+
     /// <summary>A node whose allocations fail above that many bytes, as in a container.</summary>
     public static NodeProcess StartSmallNode(string folder, long heapBytes) => Start(["node", "--data", folder, .. FreePorts], heapBytes);
 
@@ -82,6 +84,9 @@ internal sealed partial class NodeProcess : IDisposable
             throw new TimeoutException($"no line on stdout within {Patience.TotalSeconds} s; stderr: {Errors}");
         }
     }
+
+    /// <summary>All of stdout that has not been read.</summary>
+    public Task<string> RestAsync() => _process.StandardOutput.ReadToEndAsync().WaitAsync(Patience);
 
     public async Task<ReadyLine> ReadyAsync() => ReadyLine.Parse(await LineAsync());
 

@@ -98,6 +98,14 @@ const steps = {
     await visitor.click('Close');
   },
 
+  async settings(visitor) {
+    await visitor.click('Settings');
+    await visitor.page.getByRole('cell', { name: 'archive.url', exact: true }).waitFor();
+    await visitor.page.getByRole('cell', { name: 'default', exact: true }).waitFor();
+    await visitor.audit('settings');
+    await visitor.click('Data');
+  },
+
   async deleteKey(visitor) {
     await visitor.click('Keys');
     await visitor.page.getByLabel('Database').selectOption('3');

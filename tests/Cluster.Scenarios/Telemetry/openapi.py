@@ -89,6 +89,11 @@ call("forgetNode", node="one", status=400)
 wish = {"goal": "whole", "subject": 1, "rate": "1MiB"}
 call("reshard", move=call("previewReshard", **wish)["move"], force="true", **wish)
 call("cancelReshard", move=1, status=400)
+assert call("previewAdoption", defaults="0.5")["changes"]
+call("adoptDefaults", defaults="0.4", status=400)
+call("createToken", seconds=60, status=404)
+call("getAuthority", status=404)
+call("join", {"token": ""}, status=404)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
 
 # All others need no arguments.

@@ -11,7 +11,7 @@ public class ReferenceConfTests
     [Fact]
     public void Every_key_of_the_cluster_is_read_and_every_key_that_is_read_is_there()
     {
-        SettingsLoader.Load([], [], null, out var read);
+        SettingsLoader.Load([], out var read);
         var keys = KeyPaths.Of(SettingsLoader.Reference).ToHashSet();
         Assert.DoesNotContain(keys, key => key.StartsWith("cluster.", StringComparison.Ordinal) && !read.Contains(key));
         Assert.DoesNotContain(read, key => !keys.Contains(key));

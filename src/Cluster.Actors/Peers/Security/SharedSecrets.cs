@@ -43,6 +43,9 @@ public sealed class SharedSecrets
     /// <summary>SHA-256 in lower-case hexadecimal, as access control keeps passwords.</summary>
     public IEnumerable<string> Hashes => _keys.Select(key => Convert.ToHexStringLower(SHA256.HashData(key)));
 
+    /// <summary>All of them, as <see cref="Replace"/> takes them.</summary>
+    internal string Text => string.Join(' ', _keys.Select(Encoding.UTF8.GetString));
+
     /// <param name="text">Secrets as <see cref="WordsOf"/> splits them. One line of short words is one secret, a passphrase.</param>
     /// <exception cref="FormatException">One is too short.</exception>
     public void Replace(string text)

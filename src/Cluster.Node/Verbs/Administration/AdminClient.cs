@@ -6,6 +6,7 @@ using System.Text.Json;
 using Cluster.Node.Configuration;
 using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Users;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -14,7 +15,8 @@ internal sealed class ApiErrorException(string error) : Exception(error);
 
 /// <summary>
 /// How every verb reaches a running node: addresses, TLS and credentials for both of its ports. Credentials come from the environment,
-/// because every user of the machine can see a command line. A node that is unreachable or refuses is a <see cref="NodeRefusedException"/>.
+/// because every user of the machine can see a command line, or else from <see cref="LocalAccess"/>. A node that is unreachable or refuses
+/// is a <see cref="NodeRefusedException"/>.
 /// </summary>
 internal static class AdminClient
 {
@@ -146,7 +148,10 @@ internal static class AdminClient
         {
             string host = place[..colon].Trim('[', ']');
             channel = new(await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, cancellation).ConfigureAwait(false));
-            var signingIn = Task.Run(() => TrySignIn(channel, Environment.GetEnvironmentVariable(PasswordVariable)), cancellation);
+            var (user, password) = SecretFor(host, port) is { } secret
+                ? (User.SecretName, secret)
+                : (Environment.GetEnvironmentVariable(UserVariable), Environment.GetEnvironmentVariable(PasswordVariable));
+            var signingIn = Task.Run(() => TrySignIn(channel, user, password), cancellation);
             if (await signingIn.WaitAsync(cancellation).ConfigureAwait(false)) return channel;
             channel.Dispose();
             return null;
@@ -165,29 +170,44 @@ internal static class AdminClient
     }
 
     /// <summary>Detects a missing or wrong password now, not after hours of work. False if an HTTP server answers.</summary>
-    public static bool TrySignIn(RespChannel channel, string? password)
+    public static bool TrySignIn(RespChannel channel, string? user, string? password)
     {
         // The password must not go to a port that speaks HTTP or expects TLS.
         string answer = channel.Send(["PING"]).TrimStart('-');
         if (answer.StartsWith("HTTP/", StringComparison.Ordinal)) return false;
-        string[]? command = Environment.GetEnvironmentVariable(UserVariable) is { Length: > 0 } user ? ["AUTH", user, password ?? ""]
+        string[]? command = user is { Length: > 0 } ? ["AUTH", user, password ?? ""]
             : string.IsNullOrEmpty(password) ? null : ["AUTH", password];
         // Other errors are harmless: the node may need no password, or may still be opening its shards.
         if (command is not null) answer = channel.Send(command).TrimStart('-');
+        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && SignsInWithSecret(channel)) return true;
         bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
         // Surrounding white space may be part of the password, or the line ending of the file it was read from.
-        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, trimmed);
+        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);
         if (isWrong || answer.StartsWith("NOAUTH", StringComparison.Ordinal))
             throw new NodeRefusedException($"{answer} Set the environment variable {PasswordVariable} to "
                 + (command is [_, var name, _] ? $"the password of the user {name}" : "the client password (cluster.resp.password)"));
         return true;
     }
 
-    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects) =>
-        new(new HttpPortHandler(new CredentialsHandler(NewTransport(followsRedirects), Environment.GetEnvironmentVariable)))
+    /// <summary>Only nodes with cluster.resp.accept-secret take it.</summary>
+    private static bool SignsInWithSecret(RespChannel channel) =>
+        Environment.GetEnvironmentVariable(SecretVariable) is { Length: > 0 } secret
+        && channel.Send(["AUTH", User.SecretName, secret.Trim()]) == "+OK";
+
+    /// <summary>That of the node on this machine, for a port of its cluster, unless the user has named credentials.</summary>
+    private static string? SecretFor(string host, int port) =>
+        Array.TrueForAll([UserVariable, PasswordVariable], name => string.IsNullOrEmpty(Environment.GetEnvironmentVariable(name)))
+            ? LocalAccess.For(host, port)?.ReadSecret()
+            : null;
+
+    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects)
+    {
+        var credentials = new CredentialsHandler(NewTransport(followsRedirects), Environment.GetEnvironmentVariable)
         {
-            BaseAddress = root, Timeout = patience,
+            SecretFor = url => SecretFor(url.IdnHost, url.Port),
         };
+        return new(new HttpPortHandler(credentials)) { BaseAddress = root, Timeout = patience };
+    }
 
     public static HttpMessageHandler NewTransport(bool followsRedirects)
     {
@@ -207,7 +227,11 @@ internal static class AdminClient
         {
             await socket.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
             var plain = new NetworkStream(socket, ownsSocket: true);
-            return hasTls ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy).ConfigureAwait(false) : plain;
+            // The ports of this machine's cluster get its secret, so they get TLS whatever the address says.
+            var roots = LocalAccess.For(host, port)?.ReadRoots();
+            return hasTls || roots is not null
+                ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy, roots).ConfigureAwait(false)
+                : plain;
         }
         catch
         {

@@ -1,6 +1,8 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Cluster.Actors.Remoting;
+using Cluster.Server.Resources;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -9,13 +11,12 @@ internal static class ClientTls
 {
     public const string NameVariable = "CLUSTER_TLS_NAME";
 
-    /// <summary>The name that nodes share in the shipped example. No public authority may issue a name below .internal.</summary>
-    private const string SharedName = "cluster.internal";
-
     /// <param name="mayBeProxy">The host's own name is accepted even if the nodes have another.</param>
+    /// <param name="roots">Null: those of the machine.</param>
     /// <exception cref="NodeRefusedException">The certificate has another name.</exception>
     /// <exception cref="AuthenticationException">The certificate is not trusted.</exception>
-    public static async Task<Stream> SecureAsync(Stream stream, string host, CancellationToken cancellation, bool mayBeProxy = false)
+    public static async Task<Stream> SecureAsync(
+        Stream stream, string host, CancellationToken cancellation, bool mayBeProxy = false, X509Certificate2Collection? roots = null)
     {
         string? given = Environment.GetEnvironmentVariable(NameVariable) is { Length: > 0 } name ? name : null;
         string? otherName = null, distrust = null;
@@ -25,14 +26,17 @@ internal static class ClientTls
                 distrust = string.Join(", ", (chain?.ChainStatus ?? []).Select(status => status.StatusInformation.Trim()));
             if (errors != SslPolicyErrors.RemoteCertificateNameMismatch || certificate is not X509Certificate2 shown)
                 return errors == SslPolicyErrors.None;
-            if (given is null && shown.MatchesHostname(SharedName, allowWildcards: false)) return true;
+            if (given is null && shown.MatchesHostname(NodeAuthority.SharedName, allowWildcards: false)) return true;
             if (given is not null && mayBeProxy && shown.MatchesHostname(given)) return true;
             otherName = shown.GetNameInfo(X509NameType.DnsName, forIssuer: false);
             return false;
         });
         try
         {
-            var options = new SslClientAuthenticationOptions { TargetHost = mayBeProxy ? host : given ?? host };
+            var options = new SslClientAuthenticationOptions
+            {
+                TargetHost = mayBeProxy ? host : given ?? host, CertificateChainPolicy = RemotingTls.PolicyOf(roots),
+            };
             await secured.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
             return secured;
         }

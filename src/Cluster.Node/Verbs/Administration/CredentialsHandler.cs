@@ -9,11 +9,14 @@ internal sealed class CredentialsHandler(HttpMessageHandler inner, Func<string, 
 {
     private bool _wasChallenged;
 
+    /// <summary>Gives the secret for a server if the environment has no credentials, or null.</summary>
+    public Func<Uri, string?> SecretFor { get; init; } = static _ => null;
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         HttpResponseMessage? refusal = null;
         var url = request.RequestUri;
-        string?[] pairs = Pairs();
+        string?[] pairs = Pairs(url!);
         // Credentials cross a network in plain text only if the port asks for them. It may need none, or refuse plain HTTP.
         if (!_wasChallenged && pairs is not [null] && url is { Scheme: "http", IsLoopback: false })
         {
@@ -44,10 +47,10 @@ internal sealed class CredentialsHandler(HttpMessageHandler inner, Func<string, 
         return refusal!;
     }
 
-    private string?[] Pairs()
+    private string?[] Pairs(Uri url)
     {
         if (variable(AdminClient.SecretVariable) is { Length: > 0 } secret) return [":" + secret.Trim()];
-        if (variable(AdminClient.PasswordVariable) is not { Length: > 0 } password) return [null];
+        if (variable(AdminClient.PasswordVariable) is not { Length: > 0 } password) return [SecretFor(url) is { } own ? ":" + own : null];
         string? user = variable(AdminClient.UserVariable);
         // White space may be the line ending of a file. A user without HTTP rights can still use a port that needs no credentials.
         return [$"{user}:{password}", $"{user}:{password.Trim()}", null];

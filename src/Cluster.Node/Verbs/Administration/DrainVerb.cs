@@ -19,14 +19,17 @@ internal static class DrainVerb
         var cancel = new Option<bool>("--cancel") { Description = "Cancels the drain. Rebalancing then moves replicas back to the node." };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what the drain would cost, and changes nothing." };
         var keep = new Option<bool>("--keep-copies") { Description = "Refuses the drain if a shard would be left with fewer copies." };
+        var lose = new Option<bool>("--lose-copies") { Description = "Drains the node also if a shard is left with fewer copies." };
         var command = new Command("drain",
-            "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel, dryRun, keep };
+            "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel, dryRun, keep, lose };
         command.SetAction(async (parsed, cancellation) =>
         {
             var (address, name) = (parsed.GetValue(at)!, parsed.GetValue(node)!);
             var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
             var (cancels, isDry, keeps) = (parsed.GetValue(cancel), parsed.GetValue(dryRun), parsed.GetValue(keep));
             if (cancels && (isDry || keeps)) throw new NodeRefusedException("--cancel goes with neither --dry-run nor --keep-copies");
+            bool loses = parsed.GetValue(lose);
+            if (loses && (cancels || keeps)) throw new NodeRefusedException("--lose-copies goes with neither --cancel nor --keep-copies");
             if (isDry || keeps)
             {
                 // Asked first, because an older node would ignore the parameter of the order.
@@ -41,7 +44,8 @@ internal static class DrainVerb
             else
             {
                 string[] warnings = cancels ? [] : await WarningsAsync(address, name, cancellation).ConfigureAwait(false);
-                output.WriteLine(client.Call(cancels ? ["CLUSTER", "DRAIN", name, "CANCEL"] : ["CLUSTER", "DRAIN", name]));
+                string[] manner = cancels ? ["CANCEL"] : loses ? ["FORCE"] : [];
+                output.WriteLine(client.Call(["CLUSTER", "DRAIN", name, .. manner]));
                 foreach (string warning in warnings) errors.WriteLine($"warning: {warning}");
             }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
@@ -82,7 +83,7 @@ internal static class ArchiveFollowVerb
                 var cluster = ArchiveStandby.OpenAsCluster(new RestoredFolderOptions
                 {
                     Folder = folder,
-                    Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+                    Identity = new RestoredIdentity(FeatureRange.OfThisProcess()) { CarryOver = SharedDocument.ForRestoredCluster },
                     FolderOf = ShardFolders.NameOf,
                     Environment = StorageEnvironment.ForProcess(writers)
                 });

@@ -3,6 +3,7 @@ using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Archive.Restore;
@@ -129,7 +130,7 @@ internal static class ArchiveRestoreVerb
         Store = archive.Store,
         Root = archive.Root,
         Folder = Path.GetFullPath(folder),
-        Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+        Identity = new RestoredIdentity(FeatureRange.OfThisProcess()) { CarryOver = SharedDocument.ForRestoredCluster },
         FolderOf = ShardFolders.NameOf,
         HashSlots = ArchiveHosting.HashSlotsOf,
         Environment = StorageEnvironment.ForProcess(writers),

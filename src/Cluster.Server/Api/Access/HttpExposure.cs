@@ -8,8 +8,9 @@ namespace Cluster.Server.Api.Access;
 /// <summary>Compares what the HTTP port and the client port demand.</summary>
 internal static class HttpExposure
 {
-    public static bool NeedsCredentials(ClusterSettings settings) =>
-        settings.HttpRequireCredentials || (settings.Secret.AreNeeded && !SettingsRules.IsLoopback(settings.Http.Host));
+    /// <summary>With require-credentials = auto this follows the users.</summary>
+    public static bool NeedsCredentials(ClusterSettings settings, AccessControl access) =>
+        AlwaysNeedsCredentials(settings) || (settings.HttpFollowsClients && IsClientPortNarrower(settings, access));
 
     /// <summary>Somebody may reach the HTTP port who cannot reach the client port.</summary>
     public static bool ReachesFarther(ClusterSettings settings) =>
@@ -18,7 +19,7 @@ internal static class HttpExposure
 
     /// <summary>Unless the operator asks for it, a password of the client port opens nothing here that is closed without it.</summary>
     public static bool UsersNeedGrants(ClusterSettings settings) =>
-        !settings.HttpRequireCredentials && (NeedsCredentials(settings) || ReachesFarther(settings));
+        !settings.HttpRequireCredentials && !settings.HttpFollowsClients && (AlwaysNeedsCredentials(settings) || ReachesFarther(settings));
 
     /// <summary>Warns once of each gap: now, or when a change of the users opens it.</summary>
     public static void Watch(ClusterSettings settings, AccessControl access, ILogger log)
@@ -35,9 +36,15 @@ internal static class HttpExposure
         }
     }
 
+    private static bool AlwaysNeedsCredentials(ClusterSettings settings) =>
+        settings.HttpRequireCredentials || (settings.Secret.AreNeeded && !SettingsRules.IsLoopback(settings.Http.Host));
+
+    private static bool IsClientPortNarrower(ClusterSettings settings, AccessControl access) =>
+        ReachesFarther(settings) || !access.Default.Rules.IsUnprotected;
+
     private static IEnumerable<string> Gaps(ClusterSettings settings, AccessControl access)
     {
-        if (!NeedsCredentials(settings) && (ReachesFarther(settings) || !access.Default.Rules.IsUnprotected))
+        if (!NeedsCredentials(settings, access) && IsClientPortNarrower(settings, access))
             yield return "whoever reaches it can read values without a password, and change buckets and slots"
                 + (settings.HttpAnonymousWrites || !access.NeedsPassword ? " and SQLite databases" : "")
                 + ". Set cluster.http.require-credentials = on";

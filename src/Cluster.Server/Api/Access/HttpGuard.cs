@@ -20,7 +20,6 @@ internal sealed class HttpGuard
     private readonly RespServices _resp;
     private readonly Credentials _credentials;
     private readonly BrowserGuard _browsers;
-    private readonly bool _needsCredentials;
 
     /// <summary>Each running request, and whether it may go on.</summary>
     private readonly Dictionary<HttpContext, Func<bool>> _running = [];
@@ -28,9 +27,11 @@ internal sealed class HttpGuard
     public HttpGuard(ClusterSettings settings, RespServices resp)
     {
         (_settings, _resp, _credentials) = (settings, resp, new Credentials(settings.Secret, resp, HttpExposure.UsersNeedGrants(settings)));
-        (_browsers, _needsCredentials) = (new BrowserGuard(settings), HttpExposure.NeedsCredentials(settings));
+        _browsers = new BrowserGuard(settings);
         resp.Access.Changed += EndRevoked;
     }
+
+    private bool NeedsCredentials => HttpExposure.NeedsCredentials(_settings, _resp.Access);
 
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
@@ -50,7 +51,7 @@ internal sealed class HttpGuard
         bool isBehind = _resp.Access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
         if (right != Right.Public && (caller is null || (right == Right.Keys && caller.User is null))) return ChallengeAsync(context);
-        if (_browsers.Refusal(context.Request, needsCredentials: _needsCredentials || caller is { IsAnonymous: false }) is { } reason)
+        if (_browsers.Refusal(context.Request, needsCredentials: NeedsCredentials || caller is { IsAnonymous: false }) is { } reason)
             return context.ReplyAsync(Status403Forbidden, reason);
         if (caller is null) return next(context);
         if (isBehind && right is not (Right.SignedIn or Right.Metrics or Right.View))
@@ -64,10 +65,11 @@ internal sealed class HttpGuard
     {
         if (_credentials.Check(context) is { } caller) return caller;
         bool hadSession = Credentials.Shown(context, "Bearer")?.StartsWith(HttpSessions.TokenPrefix, StringComparison.Ordinal) == true;
-        if (_needsCredentials || hadSession) return null;
+        if (NeedsCredentials || hadSession) return null;
         var user = _resp.Access.Default;
         return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
         {
+            IsValid = () => !NeedsCredentials,
             LacksPassword = _resp.Access.NeedsPassword && !_settings.HttpAnonymousWrites,
             IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
         };

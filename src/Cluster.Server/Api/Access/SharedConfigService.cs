@@ -35,6 +35,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
     public SharedConfigService(RespServices resp, PeerClient peers, SharedConfig? stored, bool isWanted, ILogger log)
     {
         (_resp, _peers, _log, _copy) = (resp, peers, log, new SharedCopy(resp, log));
+        resp.Commit = CommitAsync;
         if (isWanted) (resp.Share, resp.Access.IsBehind) = (CommitAsync, true);
         Adopt(stored);
     }
@@ -98,7 +99,8 @@ internal sealed class SharedConfigService : IAsyncDisposable
             isBounded = isBounded || TryPublishBound(node);
             if (_resp.Share is not null && _resp.Topology.Level >= FeatureLevels.PeerRequests)
             {
-                string? own = access.OwnDefault is { IsUnprotected: false } rules ? rules.ToString() : null;
+                // A cluster with a set of defaults keeps that user itself.
+                string? own = access.OwnDefault is { IsUnprotected: false } rules && _copy.Document.Config is null ? $"{rules}" : null;
                 if ((access.IsBehind || own != offered) && await TryCatchUpAsync(own).ConfigureAwait(false)) offered = own;
                 (var reported, overridden) = (overridden, access.Overridden);
                 foreach (string name in overridden.Except(reported))

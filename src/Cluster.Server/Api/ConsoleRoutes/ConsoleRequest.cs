@@ -38,6 +38,9 @@ internal sealed class ConsoleRequest(HttpContext context)
         _ => throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not read that key"),
     };
 
+    /// <summary>`http:admin` alone gives no right on keys, so it must not lead to the secret or change who may use them.</summary>
+    public bool HasAllRights => Caller.User?.Rules.HasAllRights == true;
+
     public static RequestRefusedException Invalid(string cause) => new(Status400BadRequest, cause);
 
     /// <summary>A command from bytes, text and numbers.</summary>
@@ -60,6 +63,11 @@ internal sealed class ConsoleRequest(HttpContext context)
     public string Text(string name) => context.Query(name) ?? throw Invalid($"the parameter {name} is missing");
 
     public long Number(string name) => context.TryNumber(name, out long value) ? value : throw Invalid($"{name}: expected a whole number");
+
+    public void RequireAllRights()
+    {
+        if (!HasAllRights) throw new RequestRefusedException(Status403Forbidden, "this needs the shared secret, or a user with ~* +@all");
+    }
 
     /// <summary>For work that stands for a command but does not pass the command path as the caller.</summary>
     public void Require(params object[] command)

@@ -29,6 +29,7 @@ internal enum AlarmKind
     SlotLost,
     Database,
     Bucket,
+    Settings,
 }
 
 /// <summary>A line of `cluster status`, and what ends it.</summary>

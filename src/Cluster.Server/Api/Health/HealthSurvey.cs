@@ -11,7 +11,8 @@ namespace Cluster.Server.Api.Health;
 /// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>
 /// <param name="Readers">By node, in the shards that this one leads.</param>
 internal sealed record NodeFindings(
-    Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null)
+    Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null,
+    string[]? Advice = null)
 {
     /// <summary>Without the names of keys that the caller may not read.</summary>
     public NodeFindings For(Caller caller) => this with

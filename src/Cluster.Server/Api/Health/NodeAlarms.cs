@@ -16,9 +16,13 @@ internal static class NodeAlarms
         var alarms = OfProcess(resp, health, name);
         if (resp.Backend is { } backend)
             alarms = [.. alarms, .. OfReplicas(backend.Directory, name), .. OfArchive(backend, name), .. OfSlots(backend.Directory)];
+        var settings = health.Settings?.Judge();
+        alarms = alarms.Concat(settings?.Alarms ?? []);
+        string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source())];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
-            resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null);
+            resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
+            advice is [] ? null : advice);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>

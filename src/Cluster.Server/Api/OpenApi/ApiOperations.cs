@@ -1,5 +1,7 @@
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Http.Documents;
@@ -20,6 +22,7 @@ internal static class ApiOperations
     ];
 
     private static readonly ApiField OneShard = Number("shard", "Only this shard. The default is all.");
+    private static readonly ApiField Defaults = Text("defaults", "The name of the set, such as 0.5.").Required();
     private static readonly ApiField Generation = Number("generation", "A generation of the archive from before a recovery.");
     private static readonly ApiField MaxBytes = Number("maxBytes", "The bytes of log that a slot may retain.");
     private static readonly ApiField MaxRecords = Number("maxRecords", "The records that a slot may retain.");
@@ -56,6 +59,13 @@ internal static class ApiOperations
         "GET /api/shared-config" => new(
             "getSharedConfig", "Which stored users and settings this node has", Of<SharedConfigState>(),
             Number("epoch", "First wait for those of this topology.")),
+        "GET /api/config" => new("getConfig", "The settings that belong to the cluster, and its users", Of<ConfigDocument>()),
+        "GET /api/config/adoption" => new("previewAdoption", "What a set of defaults would change", Of<AdoptionDocument>(), Defaults),
+        "POST /api/config/adoption" => new("adoptDefaults", "Give the cluster a set of defaults", Of<AdoptionDocument>(), Defaults),
+        "POST /api/join/token" => new(
+            "createToken", "A token with which nodes join", Of<TokenDocument>(), Number("seconds", "Its lifetime, by default 3600.")),
+        "GET /api/join/authority" => new("getAuthority", "The certificate authority of the nodes", Of<AuthorityDocument>()),
+        "POST /api/join" => new("join", "Trade a token for all that a node needs", Of<JoinDocument>()) { Request = Of<JoinRequest>() },
         "GET /replication" => new("getReplicationAlias", "The same as /api/replication", Of<ReplicationDocument>()),
         "GET /api/replication" => new("getReplication", "Replicas and links as this node knows them", Of<ReplicationDocument>()),
         "GET /api/status" => new("getStatus", "The cluster's nodes, shards and alarms", Of<ClusterStatus>()),

@@ -44,6 +44,7 @@ internal sealed record ClusterStatus(
             health.Meta is { } meta ? RowOf(meta) : null);
         string[] advice =
         [
+            .. answers.SelectMany(answer => answer.Advice ?? []).Distinct().Order(StringComparer.Ordinal),
             .. CrossShardRefusals.Advice(answers.SelectMany(answer => answer.CrossShard ?? [])),
             .. ReshardAdvice.Of(topology, operations ?? (static _ => 0)),
         ];

@@ -11,6 +11,8 @@ internal sealed class MachineMonitor(
 {
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(7);
 
+    public CertificateIssuer? Issuer { private get; init; }
+
     public IEnumerable<Alarm> AlarmsOf(string node)
     {
         if (storage.Environment.Space?.Shortage is not null)
@@ -22,9 +24,12 @@ internal sealed class MachineMonitor(
         if (clocks.Verdict != ClockVerdict.Trusted)
             yield return Alarm.Of(AlarmKind.Clock, "the wall clock disagrees with the other nodes",
                 $"Set the clock of {node}. If it is right, start the other nodes and set theirs: a majority must agree.");
+        if (Issuer?.Failure is { } failure)
+            yield return Alarm.Of(AlarmKind.CertificateExpires, failure, $"Fix that cause on {node}, which tries again each minute.");
         if (certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid after {end:u}",
-                $"Replace the file of `cluster.tls.certificate` on {node}, which reloads it.");
+                $"Replace the file of `cluster.tls.{(Issuer is null ? "certificate" : "authority")}` on {node}"
+                + (Issuer is null ? ", which reloads it." : ", and restart that node."));
         if (certificate is { IsUntrusted: true } && topology.Current.Nodes.Length > 1)
             yield return Alarm.Of(AlarmKind.CertificateUntrusted, "it does not trust the authority of its own certificate",
                 $"Replace the certificate of {node}, or restart all nodes with its authority in `SSL_CERT_FILE`.");

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Http;
 
@@ -50,6 +51,10 @@ public sealed class NodeHealth
     internal bool AwaitsReplicas => Pending is not null || Verdict.IsSettling(Survey?.Self ?? Guid.Empty);
 
     internal ConcurrentQueue<Func<IEnumerable<Alarm>>> AlarmSources { get; } = new();
+
+    internal ConcurrentQueue<Func<IEnumerable<string>>> AdviceSources { get; } = new();
+
+    internal SettingsWatch? Settings { get; set; }
 
     /// <summary>Each part is added when it starts.</summary>
     internal ConcurrentQueue<IMonitored> Monitored { get; } = new();

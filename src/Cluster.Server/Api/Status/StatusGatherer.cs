@@ -21,6 +21,7 @@ internal sealed class StatusGatherer(
 
     public async Task GetAsync(HttpContext context)
     {
+        if (health.Settings is { } settings) await settings.RefreshAsync().ConfigureAwait(false);
         var findings = NodeAlarms.Of(resp, health).For(Caller.Of(context));
         var own = new LocalView(resp.NodeId, findings.Texts(), recorder.Operations() is { Count: > 0 } busy ? busy : null, findings);
         object document = context.IsLocalView() ? own : await GatherAsync(own, Caller.Of(context)).ConfigureAwait(false);

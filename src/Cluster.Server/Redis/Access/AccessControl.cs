@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Cluster.Actors.Peers.Security;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
@@ -40,6 +41,9 @@ internal sealed class AccessControl
     public bool NeedsPassword => !Default.Rules.IsOpen
         || (!Default.Rules.HasAllRights && _users.Any(user => user.Value.Rules is { IsOn: true, NeedsNoPassword: false }));
 
+    /// <summary>It signs in as <see cref="User.SecretHolder"/>. Null unless cluster.resp.accept-secret is on.</summary>
+    public SharedSecrets? Secret { get; init; }
+
     public AclLog Log { get; } = new();
 
     /// <summary>Null if none is configured.</summary>
@@ -59,13 +63,24 @@ internal sealed class AccessControl
         }
     }
 
-    /// <summary>The users whose configuration on this node has no effect, because the cluster keeps them.</summary>
+    /// <summary>What this node's configuration, and commands that held only here, have made of the users.</summary>
+    public UserRules[] Own
+    {
+        get
+        {
+            lock (_changing) return [.. _own.Values];
+        }
+    }
+
+    /// <summary>The users whose configuration on this node has no effect, because the cluster keeps others of their names.</summary>
     public string[] Overridden
     {
         get
         {
             lock (_changing)
-                return [.. _own.Values.Where(own => !own.IsUnprotected && _shared.ContainsKey(own.Name)).Select(own => own.Name)];
+                return [.. _own.Values.Where(own => !own.IsUnprotected && Differs(own)).Select(own => own.Name)];
+
+            bool Differs(UserRules own) => _shared.TryGetValue(own.Name, out var kept) && kept.ToString() != own.ToString();
         }
     }
 
@@ -101,7 +116,8 @@ internal sealed class AccessControl
     public User? Authenticate(ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
     {
         string hash = UserRules.HashOf(password);
-        return Find(name) is { } user && user.Rules.Admits(hash) ? user : null;
+        if (Find(name) is { } user && user.Rules.Admits(hash)) return user;
+        return Ascii.Equals(name, User.SecretName) && Secret?.Contain(password) == true ? User.SecretHolder : null;
     }
 
     /// <summary>Applies all rules or none.</summary>

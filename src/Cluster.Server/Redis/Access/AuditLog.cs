@@ -3,6 +3,7 @@ using System.Text;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Cluster.Shards.Threads;
 using Microsoft.Extensions.Logging;
@@ -71,6 +72,8 @@ internal sealed class AuditLog(ILogger log)
         "acl|setuser" => arguments.Text(index).ToLowerInvariant() is var rule && (rule.AsSpan().ContainsAny("><#!")
             || !(rule is ['+' or '-' or '~' or '%' or '&' or '(', ..] or ['d', 'b', '=', ..] || PlainRules.Contains(rule)
                 || HttpGrant.Parse(rule) is not null)),
+        "config|set" when SettingScopes.Stored.Contains(arguments.Text(index - index % 2)) =>
+            arguments.Text(index - 1) is "cluster.archive.url" or "cluster.archive.recipients",
         "config|set" => ConfigSettings.Find(arguments.Text(index - index % 2).ToLowerInvariant()) is not { } setting
             || (index % 2 == 1 && setting.Name == AccessSettings.Password),
         _ => false,

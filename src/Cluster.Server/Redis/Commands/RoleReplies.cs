@@ -14,6 +14,7 @@ internal static class RoleReplies
     public static string? RefusalOfWrite(CommandRouter router, CommandSpec spec)
     {
         var session = router.Session;
+        if (session.IsReadOnlyUnasked && !router.Services.BeginsReadOnly) session.ReadOnly = session.IsReadOnlyUnasked = false;
         bool isJournal = spec.Group == CommandGroup.Journal;
         if (!session.ReadOnly || !(isJournal || spec.HasAny(CommandTraits.Write))) return null;
         if (!isJournal && OwnReader(router.Services) is not null)

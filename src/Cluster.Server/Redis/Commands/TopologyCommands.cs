@@ -5,7 +5,7 @@ using Cluster.Shards.Topology;
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
-/// CLUSTER DRAIN node [CANCEL], REPLACE node, FORGET node, ROLE, ADDVOTER, REMOVEVOTER, REBALANCE, REPLICAS n and LEVEL RAISE.
+/// CLUSTER DRAIN node [CANCEL|FORCE], REPLACE node, FORGET node, ROLE, ADDVOTER, REMOVEVOTER, REBALANCE, REPLICAS n and LEVEL RAISE.
 /// Each replies once the topology change is committed. CLUSTER PLACEMENT and CLUSTER LEVEL show the progress.
 /// </summary>
 internal static class TopologyCommands
@@ -43,9 +43,12 @@ internal static class TopologyCommands
     private static void Drain(CommandRouter router, CommandArguments arguments)
     {
         bool cancels = arguments.Count == 4 && arguments.Is(3, "CANCEL"u8);
-        if (arguments.Count != 3 && !cancels) router.Fail("ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL"u8);
+        bool forces = arguments.Count == 4 && arguments.Is(3, "FORCE"u8);
+        bool keeps = arguments.Count == 3 && router.Services.Settings?.InForce.Settings.DrainKeepsCopies == true;
+        if (arguments.Count != 3 && !cancels && !forces)
+            router.Fail("ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL, or CLUSTER DRAIN node FORCE"u8);
         else if (TryFind(router, arguments.Text(2), out var node))
-            Give(router, cancels ? AdminOperation.EndDrain : AdminOperation.Drain, node.Id, 0);
+            Give(router, cancels ? AdminOperation.EndDrain : AdminOperation.Drain, node.Id, keeps ? AdminRules.KeepCopies : 0);
     }
 
     private static void OfNode(CommandRouter router, CommandArguments arguments, AdminOperation verb)

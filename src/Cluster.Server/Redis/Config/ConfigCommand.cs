@@ -8,8 +8,9 @@ namespace Cluster.Server.Redis.Config;
 /// <summary>CONFIG and its subcommands, over <see cref="ConfigSettings"/>.</summary>
 internal static class ConfigCommand
 {
+    public const int ValueBytesMax = 16 * 1024;
+
     private const int PatternsMax = 1024;
-    private const int ValueBytesMax = 16 * 1024;
     private const string NeverRewritten = "ERR CONFIG REWRITE is not supported: a node never writes its configuration files";
 
     /// <summary>A change reads a value and writes it back, so two at once could lose one.</summary>
@@ -59,6 +60,7 @@ internal static class ConfigCommand
             }
         }
 
+        foreach (var (key, value) in StoredSettingCommands.Matching(services, patterns)) found.Add(key, value);
         output.MapHeader(found.Count);
         foreach (var (name, value) in found) output.Pair(name, value);
     }
@@ -68,6 +70,7 @@ internal static class ConfigCommand
     {
         var services = router.Services;
         if (arguments.Count % 2 != 0) return "ERR syntax error";
+        if (StoredSettingCommands.IsKey(arguments.Text(2))) return StoredSettingCommands.Set(router, arguments);
         var settings = new List<ConfigSetting>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
@@ -99,6 +102,6 @@ internal static class ConfigCommand
         return null;
     }
 
-    private static string Failure(string name, string reason) =>
+    public static string Failure(string name, string reason) =>
         $"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}";
 }

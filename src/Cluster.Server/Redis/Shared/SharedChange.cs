@@ -1,5 +1,7 @@
 using System.Text;
+using System.Text.Json.Serialization;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Shared;
@@ -18,6 +20,14 @@ internal sealed record SharedChange
 
     /// <inheritdoc cref="SharedDocument.Fallback"/>
     public string? Fallback { get; init; }
+
+    /// <summary>Refused unless it is the next revision.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StoredSettings? Config { get; init; }
+
+    /// <summary>Lines by name. A user that the cluster keeps already stays as it is.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<string, string>? NewUsers { get; init; }
 }
 
 /// <param name="Start">The line that the rules apply to if the cluster does not keep that user yet.</param>

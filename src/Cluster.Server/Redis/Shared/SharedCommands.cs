@@ -38,23 +38,26 @@ internal static class SharedCommands
         Commit(router, change);
     }
 
-    public static void Commit(CommandRouter router, SharedChange change)
+    public static void Commit(CommandRouter router, SharedChange change) =>
+        Commit(router, FeatureLevels.PeerRequests, () => router.Services.Share!(change), repliesWithCount: change.Deleted.Length > 0);
+
+    public static void Commit(CommandRouter router, int level, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
     {
         if (router.IsCollecting) router.Fail("ERR the cluster's users and settings cannot be changed inside a transaction"u8);
         else if (router.Backend is null) router.Fail(router.Services.Loading);
-        else if (router.TryLevel(FeatureLevels.PeerRequests))
-            router.Round.EndWithReplyOf(() => CommitAsync(router.Services, router.Session, change));
+        else if (router.TryLevel(level)) router.Round.EndWithReplyOf(() => CommitAsync(router.Session, commit, repliesWithCount));
     }
 
-    private static async Task<byte[]> CommitAsync(RespServices services, ClientSession session, SharedChange change)
+    private static async Task<byte[]> CommitAsync(
+        ClientSession session, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
     {
         session.ChangesUsers = true;
-        var (error, deleted) = await services.Share!(change).ConfigureAwait(false);
+        var (error, deleted) = await commit().ConfigureAwait(false);
         session.ChangesUsers = false;
         if (session.Closing) session.Connection?.CancelRead();
         var reply = new ByteBuffer();
         var output = new RespOutput(reply, protocol: 2);
-        if (error is null && change.Deleted.Length > 0) output.Integer(deleted);
+        if (error is null && repliesWithCount) output.Integer(deleted);
         else output.OkUnless(error);
         output.Flush();
         return reply.Span.ToArray();

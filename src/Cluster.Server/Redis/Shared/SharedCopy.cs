@@ -19,6 +19,7 @@ internal sealed class SharedCopy(RespServices services, ILogger log)
     {
         if (stored == _adopted) return;
         (_adopted, Document) = (stored, SharedDocument.Read(stored));
+        if (Document.Config is { } config) services.Settings?.Stored = config;
         _usersByLine = Document.Users
             .ToDictionary(user => user.Value, user => _usersByLine.GetValueOrDefault(user.Value) ?? Parse(user.Key, user.Value));
         services.Access.Share(_usersByLine.Values, Document.Fallback is { } line ? Parse(AccessControl.DefaultName, line) : null);

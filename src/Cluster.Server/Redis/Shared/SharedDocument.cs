@@ -1,7 +1,10 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Shared;
 
@@ -28,10 +31,31 @@ internal sealed class SharedDocument
     /// <summary>The line of `default` for nodes whose own configuration leaves that user unprotected.</summary>
     public string? Fallback { get; set; }
 
+    /// <summary>Null unless the cluster has a set of defaults. Its texts are Unicode.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StoredSettings? Config { get; set; }
+
     public Dictionary<Guid, Receipt> Receipts { get; init; } = [];
 
     public static SharedDocument Read(SharedConfig? stored) =>
         stored is null ? new() : JsonSerializer.Deserialize<SharedDocument>(stored.Json, Json)!;
+
+    public static StoredSettings SettingsOf(TopologyContent topology) => Read(topology.SharedConfig).Config ?? StoredSettings.None;
+
+    /// <summary>That of a new cluster with a set of defaults. Equal users and settings give equal text.</summary>
+    public static SharedConfig Founding(StoredSettings settings, IEnumerable<UserRules> users) =>
+        new SharedDocument { Config = settings, Users = LinesOf(users) }.Write();
+
+    public static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
+        users.OrderBy(user => user.Name, StringComparer.Ordinal).ToDictionary(user => user.Name, user => user.ToString());
+
+    public static SharedConfig ForRestoredCluster(SharedConfig archived)
+    {
+        var document = Read(archived);
+        if (document.Config is null) return archived;
+        document.Config = document.Config.WithoutArchive();
+        return document.Write();
+    }
 
     public static SharedConfig Encode(SharedChange change) => new(JsonSerializer.Serialize(change, Json));
 
@@ -44,15 +68,22 @@ internal sealed class SharedDocument
         var (document, change) = (Read(content.SharedConfig), JsonSerializer.Deserialize<SharedChange>(encoded.Json, Json)!);
         if (document.Receipts.GetValueOrDefault(sender)?.Stamp >= change.Stamp) return ("", content);
         if (change.User is { } user && document.Set(user) is { } error) return (error.Reply, null);
+        if (change.Config is { } config && config.Revision != (document.Config?.Revision ?? 0) + 1)
+            return ("ERR the cluster's settings have changed meanwhile: look at them, and repeat the command", null);
+        document.Config = change.Config ?? document.Config;
+        foreach (var (name, line) in change.NewUsers ?? []) document.Users.TryAdd(name, line);
         foreach (var (name, value) in change.Settings) document.Settings[name] = value;
         document.Fallback = change.Fallback ?? document.Fallback;
         foreach (var gone in document.Receipts.Keys.Where(node => content.Find(node) is null)) document.Receipts.Remove(gone);
         document.Receipts[sender] = new Receipt(change.Stamp, change.Deleted.Count(document.Users.Remove));
-        string json = JsonSerializer.Serialize(document, Json);
-        return (change.User is not null || change.Settings.Count > 0) && Encoding.UTF8.GetByteCount(json) > BytesMax
+        var changed = document.Write();
+        bool mayGrow = change.User is not null || change.Settings.Count > 0 || change.Config is not null;
+        return mayGrow && Encoding.UTF8.GetByteCount(changed.Json) > BytesMax
             ? ($"ERR the users and settings of a cluster have at most {BytesMax} bytes", null)
-            : ("", content with { SharedConfig = new SharedConfig(json) });
+            : ("", content with { SharedConfig = changed });
     }
+
+    private SharedConfig Write() => new(JsonSerializer.Serialize(this, Json));
 
     private RuleError? Set(UserChange change)
     {

@@ -15,6 +15,7 @@ namespace Cluster.Actors.Membership;
 /// B4 A node that refused a proposal never confirms or commits it. So two proposals that share a node never both commit.
 /// B5 A node's own refusal proves nothing about the others: it may have confirmed earlier, and the proposer may have committed.
 /// B6 A node that has heard from a member of a cluster joins it. It makes and confirms no new proposal, nor while it waits for a seed.
+/// B7 A node confirms and commits only a proposal with its own <see cref="Founding"/>. So no founder's protection is dropped.
 /// A crash leaves the state from before or after a save. <see cref="Tick"/> resends every message until it is obsolete.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -41,6 +42,9 @@ public sealed class BootstrapCore
     private BootstrapState _state;
     private bool _waitsForSeed;
 
+    /// <summary>The proposer whose users or settings differ from this node's, by its last proposal.</summary>
+    private string? _dissenter;
+
     /// <param name="self">This node's topology entry.</param>
     /// <param name="expect">bootstrap-expect. With 0 the node only joins.</param>
     /// <param name="shards">The shard count of a new cluster.</param>
@@ -64,6 +68,9 @@ public sealed class BootstrapCore
 
     /// <inheritdoc cref="Announce.ReadDatabases"/>
     internal int? ReadDatabases { get; init; }
+
+    /// <summary>The users and settings that a new cluster stores. Null without a set of defaults.</summary>
+    internal SharedConfig? Founding { get; init; }
 
     public TopologyContent? Committed => _state.Committed;
 
@@ -133,7 +140,8 @@ public sealed class BootstrapCore
         if (_state.Stored is { } held)
         {
             bool otherSet = agreed && seen[0] == _self.Id && !SameNodes(held, seen);
-            if (otherSet) Abandon(held);
+            bool otherSettings = held.Proposer == _self.Id && held.Content.SharedConfig != Founding;
+            if (otherSet || otherSettings) Abandon(held);
             else if (held.Proposer == _self.Id) Drive(held);
             else Waiting = $"waiting for {NameOf(held, held.Proposer)}, whose proposal for a new cluster this node has confirmed; "
                 + $"if that node is permanently lost, clear the data folders of {_self.Name} and of the other nodes that confirmed it";
@@ -147,9 +155,13 @@ public sealed class BootstrapCore
             : $"waiting for {Names([seen[0]])} to form the cluster";
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; "
             + $"seen: {Names(seen)}{Obstacle(seen, unreachableSeed)}";
+        else if (_dissenter is not null && seen[0] != _self.Id) Waiting = $"waiting, because {_dissenter} has other users or other "
+            + "settings of the cluster: give all founders the same cluster.defaults, passwords and settings, and restart them";
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
+        else if (Founding is not null && level < FeatureLevels.StoredSettings) Waiting =
+            $"cluster.defaults needs feature level {FeatureLevels.StoredSettings}, which one of {Names(seen)} lacks: upgrade that node";
         else if (unreachableSeed is not null) Waiting =
             $"waiting for the seed node {unreachableSeed}; if it stays unreachable, a new cluster is formed";
         else ProposeTo(seen, level);
@@ -166,6 +178,8 @@ public sealed class BootstrapCore
         else if (_state.Stored?.Id == proposal.Id) Reply(sender, new ProposalConfirmed(proposal.Id, _self.Id));
         else if (_state.Stored is { } held && !message.Dead.Contains(held.Id))
             Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
+        // B7. The proposer asks again at its next tick, so the cluster forms once either node has been corrected.
+        else if (proposal.Content.SharedConfig != Founding) _dissenter = NameOf(proposal, proposal.Proposer);
         // B6. The proposer may not know what this node knows. It asks again at its next tick.
         else if (KnownMember is null && !_waitsForSeed)
         {
@@ -271,7 +285,7 @@ public sealed class BootstrapCore
     {
         var entries = new List<NodeEntry>(nodes.Length);
         foreach (var id in nodes) entries.Add(id == _self.Id ? _self : _contacts[id].Info.Node);
-        var content = TopologyContent.Initial(_newId(), _shards, _replicas, entries, level);
+        var content = TopologyContent.Initial(_newId(), _shards, _replicas, entries, level) with { SharedConfig = Founding };
         var proposal = new Proposal(_newId(), _self.Id, content);
         Save(_state with { Stored = proposal });
         _confirmed.Clear();

@@ -31,6 +31,9 @@ public sealed record DiscoverySettings
     /// <inheritdoc cref="Announce.ReadDatabases"/>
     internal int? ReadDatabases { get; init; }
 
+    /// <inheritdoc cref="BootstrapCore.Founding"/>
+    internal SharedConfig? Founding { get; init; }
+
     /// <summary>The feature levels that this process supports.</summary>
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 

@@ -30,7 +30,7 @@ public sealed class PlainTextCredentialTests
         await client.ConnectAsync((IPEndPoint)listener.LocalEndpoint);
         using var server = await listener.AcceptTcpClientAsync();
         await server.GetStream().WriteAsync("HTTP/1.1 400 Bad Request\r\n"u8.ToArray());
-        using (var channel = new RespChannel(client.GetStream())) Assert.False(AdminClient.TrySignIn(channel, "hunter2"));
+        using (var channel = new RespChannel(client.GetStream())) Assert.False(AdminClient.TrySignIn(channel, null, "hunter2"));
 
         using var received = new StreamReader(server.GetStream());
         Assert.Equal("*1\r\n$4\r\nPING\r\n", await received.ReadToEndAsync());

@@ -66,7 +66,8 @@ public sealed class RouteRightsTests
     [Fact]
     public void No_route_that_can_change_something_needs_only_a_right_to_look()
     {
-        var changing = _routes.Where(route => route.Methods is [not "GET", ..] && route.Pattern != "/api/session");
+        // These two take their credentials in the body.
+        var changing = _routes.Where(route => route.Methods is [not "GET", ..] && route.Pattern is not ("/api/session" or "/api/join"));
 
         // These check the right to write for each statement.
         changing = changing.Where(

@@ -3,6 +3,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
 using Cluster.Server.Tests.Support;
 using Cluster.Server.Users;
 using Cluster.TestSupport;
@@ -28,6 +29,28 @@ public sealed class SharedDocumentTests
         Assert.Equal("", Send(One, Set(1, "app on >p")));
         Assert.Empty(Document.Users);
         Assert.Equal(1, Document.Receipts[Two].Deleted);
+    }
+
+    [Fact]
+    public void Of_two_changes_of_the_same_settings_the_second_is_refused_and_adoption_replaces_no_user()
+    {
+        Send(One, Set(1, "app on >p"));
+        string kept = Document.Users["app"];
+        var next = StoredSettings.None.With(new Dictionary<string, string> { ["cluster.fsync"] = "os" });
+        var users = new Dictionary<string, string> { ["app"] = "user app off", ["b"] = "user b off" };
+        Assert.Equal("", Send(One, new() { Stamp = 2, Config = next, NewUsers = users }));
+        Assert.Contains("changed meanwhile", Send(Two, new() { Stamp = 1, Config = next }));
+        Assert.Equal((1, kept, "user b off"), (Document.Config!.Revision, Document.Users["app"], Document.Users["b"]));
+    }
+
+    [Fact]
+    public void Stored_settings_have_the_form_of_the_golden_file()
+    {
+        var values = new Dictionary<string, string> { ["cluster.defaults"] = "0.5", ["cluster.archive.url"] = "/bäckup" };
+        var founding = SharedDocument.Founding(StoredSettings.None.With(values), [UserEditor.Parse("user default off")!]);
+        string golden = Repository.Text("tests", "fixtures", "stored-settings-v1", "document.json").Trim();
+        Assert.Equal(golden, founding.Json);
+        Assert.Equal(values, SharedDocument.Read(new SharedConfig(golden)).Config!.Values);
     }
 
     [Fact]

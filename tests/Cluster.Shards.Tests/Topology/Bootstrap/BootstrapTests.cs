@@ -306,7 +306,7 @@ public sealed class BootstrapTests
         public void Save(BootstrapState state) => State = BootstrapState.Decode(state.Encode(), state.Format);
     }
 
-    private sealed class Node
+    internal sealed class Node
     {
         public required NodeEntry Entry { get; init; }
 
@@ -319,7 +319,7 @@ public sealed class BootstrapTests
         public string? SilentSeed { get; set; }
     }
 
-    private sealed class Run
+    internal sealed class Run
     {
         private readonly Random _random;
         private readonly List<(string From, string To, object Message)> _wire = [];
@@ -340,6 +340,9 @@ public sealed class BootstrapTests
 
         /// <summary>The levels of nodes that run another build from their next start.</summary>
         public Dictionary<string, FeatureRange> Levels { get; } = [];
+
+        /// <summary>The users and settings of nodes that have a set of defaults, from their next start.</summary>
+        public Dictionary<string, SharedConfig?> Foundings { get; } = [];
 
         /// <summary>Messages other than contacts that are still delivered.</summary>
         public int MessagesLeft { get; set; } = int.MaxValue;
@@ -462,7 +465,8 @@ public sealed class BootstrapTests
             return new Node { Entry = entry, Store = store, Core = Start(entry, store) };
         }
 
-        private BootstrapCore Start(NodeEntry entry, MemoryStore store) => new(entry, _expect, 16, 3, store, NewId, LevelsOf(entry.Name));
+        private BootstrapCore Start(NodeEntry entry, MemoryStore store) =>
+            new(entry, _expect, 16, 3, store, NewId, LevelsOf(entry.Name)) { Founding = Foundings.GetValueOrDefault(entry.Name) };
 
         private FeatureRange LevelsOf(string node) => Levels.GetValueOrDefault(node, FeatureRange.OfThisBuild);
 

@@ -1,0 +1,88 @@
+using System.Net;
+using System.Net.Sockets;
+using Cluster.Node.Configuration;
+using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Archive.Verify;
+
+namespace Cluster.Node.Start;
+
+/// <summary>
+/// The first node's command line also restarts it. After the loss of its disk, that line would found a second cluster. So a founder
+/// first looks for signs of the one that it was in (M48).
+/// </summary>
+internal static class EarlierCluster
+{
+    private const string HowToJoin = "To rejoin, run `cluster token` on one of its nodes, and add --join TOKEN here";
+    private const byte TlsHandshake = 0x16;
+
+    /// <summary>Nodes dial a missing member every second. A dial to a machine that was off must time out first.</summary>
+    private static readonly TimeSpan DialWait = TimeSpan.FromSeconds(5), LoopbackDialWait = TimeSpan.FromSeconds(1.5);
+
+    /// <exception cref="NodeRefusedException">A node dials this address with TLS, or the port cannot be opened.</exception>
+    public static async Task RefuseIfDialledAsync(ListenHost host, int remotingPort)
+    {
+        if (remotingPort == 0) return;
+        using var listener = new TcpListener(host.Address, remotingPort);
+        try
+        {
+            listener.Start();
+        }
+        catch (SocketException e)
+        {
+            throw new NodeRefusedException(e.SocketErrorCode == SocketError.AddressNotAvailable
+                ? $"--listen: {host.Name} is not an address of this machine"
+                : $"akka.remote.dot-netty.tcp.port: cannot listen on {host.Name}:{remotingPort}: {e.Message}");
+        }
+
+        using var waited = new CancellationTokenSource(IPAddress.IsLoopback(host.Address) ? LoopbackDialWait : DialWait);
+        if (await FindDiallerAsync(listener, waited.Token).ConfigureAwait(false) is { } dialler)
+            throw new NodeRefusedException(
+                $"no cluster is founded, because the one at {dialler} expects a member at {host.Name}:{remotingPort}. {HowToJoin}");
+    }
+
+    /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
+    /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
+    public static async Task RefuseIfArchivedAsync(ArchiveTarget archive)
+    {
+        var store = await archive.OpenAsync(new RetryPolicy { Attempts = 2 }, CancellationToken.None).ConfigureAwait(false);
+        await using (store.ConfigureAwait(false))
+        {
+            var roots = await ArchiveRoots.FindAsync(store, archive.Address.Prefix).ConfigureAwait(false);
+            if (roots.Select(root => root.Cluster).Except(archive.Replaces).ToArray() is [var other, ..])
+                throw new NodeRefusedException(
+                    $"no cluster is founded, because {archive.Address.Text} has the archive of cluster {other}. {HowToJoin}. "
+                    + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
+        }
+    }
+
+    /// <summary>A health check or a port scan sends no handshake.</summary>
+    private static async Task<IPAddress?> FindDiallerAsync(TcpListener listener, CancellationToken waited)
+    {
+        List<Task<IPAddress?>> callers = [];
+        try
+        {
+            while (true) callers.Add(GreetingOfAsync(await listener.AcceptSocketAsync(waited).ConfigureAwait(false), waited));
+        }
+        catch (OperationCanceledException)
+        {
+            return (await Task.WhenAll(callers).ConfigureAwait(false)).FirstOrDefault(address => address is not null);
+        }
+    }
+
+    private static async Task<IPAddress?> GreetingOfAsync(Socket caller, CancellationToken waited)
+    {
+        using (caller)
+        {
+            try
+            {
+                var first = new byte[1];
+                var address = ((IPEndPoint)caller.RemoteEndPoint!).Address;
+                return await caller.ReceiveAsync(first, waited).ConfigureAwait(false) == 1 && first[0] == TlsHandshake ? address : null;
+            }
+            catch (Exception e) when (e is OperationCanceledException or SocketException)
+            {
+                return null;
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.Text;
+using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Storage.Files;
+using Cluster.Storage.Log;
+using Cluster.Storage.State;
+
+namespace Cluster.Node.Start;
+
+/// <summary>
+/// The files that `cluster start` writes into a data folder (docs/formats/start-folder.md). Each is replaced atomically, and is durable
+/// before the next. The caller holds the folder's lock.
+/// </summary>
+internal sealed class StartFolder(string dataFolder)
+{
+    public const string HostKey = "akka.remote.dot-netty.tcp.hostname";
+
+    private const string Header = "# Written by `cluster start`. Give your own settings with --config or -D.\n";
+
+    private readonly ICrashPoints _crashPoints = EnvironmentCrashPoints.FromEnvironment();
+
+    public string Data => dataFolder;
+
+    /// <summary>All that `cluster node --config` needs once the node is in a cluster.</summary>
+    public string NodeFile => In("node.conf");
+
+    /// <summary>What a node needs only until it is in a cluster.</summary>
+    public string FirstFile => In("first.conf");
+
+    public string SecretFile => In("secret");
+
+    public string AuthorityFile => In("authority.pem");
+
+    public string AuthorityKeyFile => In("authority.key");
+
+    /// <summary>What the operator takes away from the first node.</summary>
+    public string Keep => Path.Combine(dataFolder, "keep");
+
+    public string ArchiveKeyFile => Path.Combine(Keep, "archive.key");
+
+    /// <summary>The node has its secret, its authority and its name.</summary>
+    public bool IsMember => File.Exists(MemberFile);
+
+    /// <summary>That of the token with which it got them. Null on the first node.</summary>
+    public byte[]? JoinedPin => File.Exists(PinFile) ? Convert.FromHexString(File.ReadAllText(PinFile).Trim()) : null;
+
+    /// <summary>That of the last --listen, or null.</summary>
+    public string? Host => IsMember && File.Exists(NodeFile) ? SettingsLoader.Peek([ConfigLayer.FromFile(NodeFile)]).Text(HostKey) : null;
+
+    private string MemberFile => In("member.conf");
+
+    private string PinFile => In("joined");
+
+    /// <summary>It stays, because `cluster start --nodes` may have written it.</summary>
+    public void WriteForLoopback()
+    {
+        if (!File.Exists(NodeFile)) WriteNode([]);
+    }
+
+    public void WriteNode(IEnumerable<KeyValuePair<string, string>> settings) =>
+        Write(NodeFile, Header + Definition.FileOf(settings.Prepend(new(DefaultSets.Key, DefaultSets.Newest))));
+
+    /// <summary>At each start, because the host or the folder's path may have changed.</summary>
+    public void WriteForNetwork(string host) => Write(NodeFile, Header + "include required(\"member.conf\")\n" + Definition.FileOf(
+    [
+        new(DefaultSets.Key, DefaultSets.Newest),
+        new("cluster.data-dir", dataFolder),
+        new("cluster.resp.host", host),
+        new("cluster.http.host", host),
+        new(HostKey, host),
+        new("cluster.resp.tls", "on"),
+        new("cluster.secret-file", SecretFile),
+        new(AuthorityFiles.CertificatesKey, AuthorityFile),
+        new(AuthorityFiles.KeyKey, File.Exists(AuthorityKeyFile) ? AuthorityKeyFile : ""),
+    ]));
+
+    public void WriteFirst(IEnumerable<KeyValuePair<string, string>> settings) => Write(FirstFile, Header + Definition.FileOf(settings));
+
+    /// <summary>
+    /// The member's file comes last, so a crash leaves a whole member or none. A pin without that file still marks a node that must not
+    /// found a cluster.
+    /// </summary>
+    public void WriteMember(string secret, NodeAuthority authority, IEnumerable<KeyValuePair<string, string>> settings, bool hasJoined)
+    {
+        Delete(MemberFile);
+        if (hasJoined) Write(PinFile, Convert.ToHexString(authority.Pin) + "\n");
+        Write(SecretFile, secret + "\n");
+        Write(AuthorityFile, authority.Certificates);
+        if (authority.Key is { } key) Write(AuthorityKeyFile, key);
+        else Delete(AuthorityKeyFile);
+        Write(MemberFile, Header + Definition.FileOf(settings));
+    }
+
+    /// <summary>A file to keep is never replaced: it may be the only copy of a key.</summary>
+    public string ReadOrCreate(string path, Func<string> create)
+    {
+        if (!File.Exists(path)) Write(path, create() + "\n");
+        return File.ReadAllText(path).Trim();
+    }
+
+    /// <summary>An unchanged file needs no write, so a node also starts on a full disk.</summary>
+    public void Write(string path, string text)
+    {
+        if (File.Exists(path) && File.ReadAllText(path) == text) return;
+        DurableFolder.Ensure(CurrentPlatform.Files, Path.GetDirectoryName(path)!);
+        StateFile.Replace(CurrentPlatform.Files, path, Encoding.UTF8.GetBytes(text), _crashPoints);
+    }
+
+    public string In(string name) => Path.Combine(dataFolder, "start", name);
+
+    private static void Delete(string path)
+    {
+        if (!File.Exists(path)) return;
+        CurrentPlatform.Files.Delete(path);
+        CurrentPlatform.Files.SyncFolder(Path.GetDirectoryName(path)!);
+    }
+}

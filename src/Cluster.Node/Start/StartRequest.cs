@@ -1,0 +1,102 @@
+using System.Security.Cryptography;
+using Cluster.Actors.Topology;
+using Cluster.Node.Configuration;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.State;
+
+namespace Cluster.Node.Start;
+
+/// <summary>The command line of `cluster start` for one node. What it does follows from the data folder, so it can be repeated.</summary>
+/// <param name="Authority">A file.</param>
+internal sealed record StartRequest(
+    string[] Files, string[] Definitions, string? Data, string? Listen, TokenSource? Token, string? Authority)
+{
+    /// <summary>Writes what the folder lacks, and returns the node's settings.</summary>
+    /// <exception cref="NodeRefusedException">The command line does not fit the folder, or the cluster refuses it.</exception>
+    public async Task<(LoadedSettings Settings, StartFolder Folder)> PrepareAsync()
+    {
+        var given = SettingsLoader.Peek(SettingsLoader.LayersOf(Files, Definitions, Data));
+        var folder = new StartFolder(SettingsLoader.Folder(given));
+        using var held = DataFolderLock.Acquire(folder.Data);
+        RestoreMark.CheckWhole(CurrentPlatform.Files, folder.Data);
+        var topology = StoredTopology.In(folder.Data);
+        if (topology is not null && !SharedDocument.SettingsOf(topology).AreKept)
+            throw new NodeRefusedException($"the cluster in {folder.Data} has formed without the defaults {DefaultSets.Newest}. Start it "
+                + $"with `cluster node` as before, and run `cluster config adopt {DefaultSets.Newest}`. Or use another --data");
+        // With shards and without a topology, the folder is damaged. The node says so.
+        bool isNew = topology is null && ShardFolders.In(folder.Data).Count == 0;
+        if ((Listen ?? folder.Host) is { } name)
+        {
+            var host = ListenHost.Of(name);
+            if (isNew) await EnterAsync(folder, given, host).ConfigureAwait(false);
+            else Resume(folder, given, host, topology);
+            folder.WriteForNetwork(host.Name);
+        }
+        else if (Token is null && Authority is null && folder.JoinedPin is null) folder.WriteForLoopback();
+        else throw new NodeRefusedException("--listen HOST is missing: the name or address at which other machines reach this one");
+
+        string[] first = isNew && folder.IsMember ? [folder.FirstFile] : [];
+        var loaded = SettingsLoader.Load([folder.NodeFile, .. first, .. Files], Definitions, folder.Data);
+        if (loaded.Settings.Defaults.Length == 0) throw new NodeRefusedException($"without {DefaultSets.Key}, use `cluster node`");
+        if (folder.IsMember && !loaded.Settings.Tls.AreGiven)
+            throw new NodeRefusedException("the authority has come without its key, so each node needs -D cluster.tls.certificate=FILE");
+        return (loaded, folder);
+    }
+
+    private static Dictionary<string, string> IdentityOf(SettingsReader given, ListenHost host)
+    {
+        const string PortKey = "cluster.resp.port", NameKey = "cluster.node-name";
+        int port = given.Port(PortKey);
+        bool isUsual = port == SettingsLoader.Reference.GetInt(PortKey);
+        return new()
+        {
+            ["cluster.name"] = given.Text("cluster.name"),
+            [NameKey] = given.IsGiven(NameKey) ? given.Text(NameKey) : host.NodeName(port, isUsual),
+        };
+    }
+
+    private static byte[] PinOf(string file, Func<string, NodeAuthority> read)
+    {
+        try
+        {
+            return read(File.ReadAllText(file)).Pin;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        {
+            throw new NodeRefusedException($"{file}: {e.Message}");
+        }
+    }
+
+    /// <summary>A node that has ever begun to join never founds a cluster.</summary>
+    private async Task EnterAsync(StartFolder folder, SettingsReader given, ListenHost host)
+    {
+        if (folder is { IsMember: true, JoinedPin: { } pin } && Token?.TryRead()?.Pin.SequenceEqual(pin) != false) return;
+        var identity = IdentityOf(given, host);
+        if (Token is not null) await Joining.JoinAsync(folder, Token.Read(), identity).ConfigureAwait(false);
+        else if (folder.JoinedPin is null) await new Founding(folder, given, Authority).FoundAsync(host, identity).ConfigureAwait(false);
+        else throw new NodeRefusedException($"{folder.Data} has begun to join a cluster: add --join TOKEN again, or delete that folder");
+    }
+
+    private void Resume(StartFolder folder, SettingsReader given, ListenHost host, TopologyContent? topology)
+    {
+        if (Token is not null && !BelongsTo(folder))
+            throw new NodeRefusedException($"{folder.Data} belongs to another cluster than the token. "
+                + "To join that one as a new node, move the folder away, or name another with --data");
+        if (!folder.IsMember && topology is not null) new Founding(folder, given, Authority).Secure(topology, IdentityOf(given, host));
+        if (Authority is null || !File.Exists(Authority)) return;
+        if (!PinOf(Authority, NodeAuthority.Parse).SequenceEqual(PinOf(folder.AuthorityFile, pem => new(pem, null))))
+            throw new NodeRefusedException($"--authority: the cluster has another, in {folder.AuthorityFile}. Leave the option out, "
+                + "or follow docs/operations/security.md to change it");
+    }
+
+    /// <summary>A node that has joined needs no token any more. The first node may get one only of its own cluster.</summary>
+    private bool BelongsTo(StartFolder folder)
+    {
+        if (!folder.IsMember) return false;
+        if ((folder.JoinedPin is null ? Token!.Read() : Token!.TryRead()) is not { } token) return true;
+        return token.Pin.SequenceEqual(folder.JoinedPin) || token.Pin.SequenceEqual(PinOf(folder.AuthorityFile, pem => new(pem, null)));
+    }
+}

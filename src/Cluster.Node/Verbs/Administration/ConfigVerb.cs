@@ -1,0 +1,142 @@
+using System.CommandLine;
+using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Settings;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>`config`, `config get`, `config set` and `config adopt`: the settings that belong to the cluster.</summary>
+internal static class ConfigVerb
+{
+    private const string Restart = "Restart them one at a time, each when `cluster status` says that it may stop.";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    public static Command Create()
+    {
+        var (http, json) = (SharedOptions.Http(), SharedOptions.Json());
+        var command = new Command("config", "Shows and changes the settings that belong to the cluster.")
+            { http, json, CreateGet(), CreateSet(), CreateAdopt() };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var config = await ReadAsync(parsed.GetValue(http)!, cancellation).ConfigureAwait(false);
+            var output = parsed.InvocationConfiguration.Output;
+            if (parsed.GetValue(json)) output.WriteLine(ApiJson.Indented(config));
+            else Write(config, output);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Command CreateGet()
+    {
+        var (http, key) = (SharedOptions.Http(), new Argument<string>("KEY") { Description = "Such as archive.keep-for." });
+        var command = new Command("get", "Prints one value.") { key, http };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            string wanted = KeyOf(parsed.GetValue(key)!);
+            var rows = (await ReadAsync(parsed.GetValue(http)!, cancellation).ConfigureAwait(false)).Settings;
+            var row = Array.Find(rows, one => one.Key == wanted) ?? throw new NodeRefusedException(SettingScopes.BelongsToNode(wanted)
+                ? $"{wanted} belongs to each node: see its file"
+                : $"the cluster shows no {wanted}; did you mean {EditDistance.Nearest(wanted, rows.Select(one => one.Key))}?");
+            parsed.InvocationConfiguration.Output.WriteLine(row.Value);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Command CreateSet()
+    {
+        var at = SharedOptions.At();
+        var pairs = new Argument<string[]>("KEY VALUE")
+        {
+            Description = "Such as archive.keep-for 30d, or KEY=VALUE. Several are changed together. Values are written as for -D.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var command = new Command("set", "Changes settings for all nodes. The cluster needs a set of defaults.") { pairs, at };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
+            using (var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false))
+                client.Call(["CONFIG", "SET", .. values.SelectMany(pair => new[] { pair.Key, pair.Value })]);
+            var output = parsed.InvocationConfiguration.Output;
+            output.WriteLine("OK");
+            var rows = (await ReadAsync(address, cancellation).ConfigureAwait(false)).Settings;
+            var changed = rows.Where(row => values.Exists(pair => pair.Key == row.Key));
+            string[] pending = [.. changed.SelectMany(row => row.Differing).Distinct()];
+            if (pending is not []) output.WriteLine($"These take it at their next start: {string.Join(", ", pending.Order())}. {Restart}");
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Command CreateAdopt()
+    {
+        var (http, set) = (SharedOptions.Http(), new Argument<string>("SET") { Description = $"{DefaultSets.Newest}" });
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would change, and changes nothing." };
+        var command = new Command("adopt", "Gives an existing cluster a set of defaults, for good. It then stores its users and settings, "
+            + "starting from those of the node that --at names. Its shards and its identity stay.") { set, dryRun, http };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            bool isDry = parsed.GetValue(dryRun);
+            var adoption = await AdminClient.AskAsync<AdoptionDocument>(
+                AdminClient.RootOf(parsed.GetValue(http)!), isDry ? HttpMethod.Get : HttpMethod.Post,
+                $"{ConfigEndpoint.AdoptionPath}?defaults={Uri.EscapeDataString(parsed.GetValue(set)!)}", Patience, cancellation,
+                "runs a release without sets of defaults").ConfigureAwait(false);
+            var output = parsed.InvocationConfiguration.Output;
+            TextTable.Write(output,
+            [
+                ["setting", "from", "to", "on"],
+                .. adoption.Changes.Select(change => new[]
+                {
+                    NameOf(change.Key), SettingFindings.Shown(change.From), SettingFindings.Shown(change.To),
+                    string.Join(", ", change.Nodes),
+                }),
+            ]);
+            output.WriteLine($"users that the cluster stores, and no file changes any more: {string.Join(", ", adoption.Users)}");
+            output.WriteLine(isDry ? "nothing was changed" : $"The cluster has the defaults {adoption.Defaults}. "
+                + $"Nodes take the settings at their next start. {Restart}");
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static List<KeyValuePair<string, string>> PairsOf(string[] words)
+    {
+        List<KeyValuePair<string, string>> pairs = [];
+        for (int i = 0; i < words.Length; i++)
+        {
+            if (words[i].Split('=', 2) is [var key, var value]) pairs.Add(new(KeyOf(key), value));
+            else if (i + 1 < words.Length) pairs.Add(new(KeyOf(words[i]), words[++i]));
+            else throw new NodeRefusedException("expected KEY VALUE, and a value is missing. Quote one that has spaces");
+        }
+
+        return pairs;
+    }
+
+    private static string KeyOf(string typed) => SettingScopes.Prefix + NameOf(typed.Trim().ToLowerInvariant());
+
+    private static string NameOf(string key) =>
+        key.StartsWith(SettingScopes.Prefix, StringComparison.Ordinal) ? key[SettingScopes.Prefix.Length..] : key;
+
+    private static Task<ConfigDocument> ReadAsync(string address, CancellationToken cancellation) => AdminClient.AskAsync<ConfigDocument>(
+        AdminClient.RootOf(address), HttpMethod.Get, ConfigEndpoint.Path, Patience, cancellation, "runs a release without this verb");
+
+    private static void Write(ConfigDocument config, TextWriter output)
+    {
+        bool isStored = config.Defaults.Length > 0;
+        // The value is last, because a list can be long.
+        TextTable.Write(output,
+        [
+            ["setting", "chosen", "value"],
+            .. config.Settings.Select(row =>
+                new[] { NameOf(row.Key), row.Value == row.Default ? "" : "*", SettingFindings.Shown(row.Value) }),
+        ]);
+        output.WriteLine();
+        string difference = isStored ? "takes effect at the next start of" : "differs on";
+        foreach (var row in config.Settings.Where(row => row.Differing is not []))
+            output.WriteLine($"{NameOf(row.Key)}: {difference} {string.Join(", ", row.Differing)}");
+        output.WriteLine(isStored
+            ? $"The cluster has the defaults {config.Defaults}, and stores these settings. `cluster config set` changes them."
+            : $"Each node follows its own files. `cluster config adopt {DefaultSets.Newest} --dry-run` shows the alternative.");
+    }
+}

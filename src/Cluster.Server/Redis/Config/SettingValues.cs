@@ -1,0 +1,50 @@
+using System.Globalization;
+using Cluster.Server.Settings;
+
+namespace Cluster.Server.Redis.Config;
+
+/// <summary>The present values of the cluster's settings, by key. Commands change some of them while a node runs.</summary>
+internal static class SettingValues
+{
+    private const string MaxMemory = "cluster.maxmemory";
+
+    /// <summary>Those that Redis has too, with its names. A change of one holds at once.</summary>
+    private static readonly Dictionary<string, string> RedisNames = new()
+    {
+        [MaxMemory] = "maxmemory",
+        ["cluster.maxmemory-policy"] = "maxmemory-policy",
+        [ClientSettings.NotificationsKey] = "notify-keyspace-events",
+    };
+
+    /// <summary>What this node acts on.</summary>
+    public static Dictionary<string, string> InForce(RespServices services, NodeSettings settings) =>
+        WithChanges(services, SettingScopes.Stored.ToDictionary(key => key, settings.InForce.ValueOf));
+
+    /// <summary>What it would act on after a restart. In a cluster that stores no settings, that is the same.</summary>
+    public static Dictionary<string, string> OfCluster(RespServices services, NodeSettings settings)
+    {
+        var stored = settings.Stored.Values;
+        return WithChanges(
+            services, SettingScopes.Stored.ToDictionary(key => key, key => stored.GetValueOrDefault(key) ?? settings.InForce.ValueOf(key)));
+    }
+
+    public static bool HoldsAtOnce(string key) => RedisNames.ContainsKey(key);
+
+    /// <summary>Those of the values that CONFIG SET knows under a name of Redis, as it takes them.</summary>
+    public static Dictionary<string, string> ForRedis(IReadOnlyDictionary<string, string> values) =>
+        values.Where(setting => HoldsAtOnce(setting.Key)).ToDictionary(
+            setting => RedisNames[setting.Key],
+            setting => setting.Key == MaxMemory
+                ? Quantities.Size(setting.Value)!.Value.ToString(CultureInfo.InvariantCulture)
+                : setting.Value);
+
+    private static Dictionary<string, string> WithChanges(RespServices services, Dictionary<string, string> values)
+    {
+        values["cluster.identity"] = services.Identity == Identity.Standalone ? "standalone" : "cluster";
+        values["cluster.shared-config"] = services.Share is null ? "off" : "on";
+        values[MaxMemory] = Quantities.TextOf(services.DataLimit.Bytes);
+        values["cluster.maxmemory-policy"] = services.DataLimit.Policy.Name;
+        if (services.Backend is { } backend) values[ClientSettings.NotificationsKey] = backend.Router.Broker.Notifications.ToString();
+        return values;
+    }
+}

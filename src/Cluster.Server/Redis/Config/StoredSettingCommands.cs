@@ -1,0 +1,78 @@
+using System.Text;
+using Cluster.Node.Configuration;
+using Cluster.Server.Redis.Commands;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
+
+namespace Cluster.Server.Redis.Config;
+
+/// <summary>CONFIG GET and CONFIG SET for the keys of reference.conf that belong to the cluster.</summary>
+internal static class StoredSettingCommands
+{
+    private static readonly byte[] Prefix = Encoding.ASCII.GetBytes(SettingScopes.Prefix);
+
+    public static bool IsKey(string name) => name.StartsWith(SettingScopes.Prefix, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Only for patterns that begin with "cluster.", because tools write back all that `*` gives.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> Matching(RespServices services, List<byte[]> patterns)
+    {
+        var own = patterns.FindAll(pattern => pattern.AsSpan().StartsWith(Prefix));
+        if (own.Count == 0 || services.Settings is not { } settings) return [];
+        return SettingValues.OfCluster(services, settings)
+            .Where(setting => own.Exists(pattern => GlobPattern.Matches(pattern, Encoding.ASCII.GetBytes(setting.Key))));
+    }
+
+    /// <summary>Stores all values or none. Returns an error, or null if it has replied.</summary>
+    public static string? Set(CommandRouter router, CommandArguments arguments)
+    {
+        var services = router.Services;
+        if (services.Settings is not { Stored.AreKept: true } settings)
+            return "ERR this cluster stores no settings: change each node's file, or run `cluster config adopt` first";
+        var typed = new Dictionary<string, string>();
+        for (int i = 2; i < arguments.Count; i += 2)
+        {
+            string key = arguments.Text(i).ToLowerInvariant();
+            string? refusal = arguments[i + 1].Length > ConfigCommand.ValueBytesMax
+                ? $"a value has at most {ConfigCommand.ValueBytesMax} bytes"
+                : RefusalOf(key);
+            if (refusal is not null) return ConfigCommand.Failure(key, refusal);
+            if (!typed.TryAdd(key, Encoding.UTF8.GetString(arguments[i + 1]).Trim()))
+                return ConfigCommand.Failure(key, "duplicate parameter");
+        }
+
+        // The check reads files.
+        SharedCommands.Commit(
+            router, FeatureLevels.StoredSettings, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
+        return null;
+    }
+
+    private static string? RefusalOf(string key)
+    {
+        if (SettingScopes.OtherCommandFor(key) is { } command) return $"`{command}` changes it";
+        if (SettingScopes.Stored.Contains(key)) return null;
+        if (!IsKey(key)) return "names of Redis and keys that begin with \"cluster.\" need separate commands";
+        return SettingScopes.BelongsToNode(key)
+            ? "it belongs to each node: set it in the node's file or with -D"
+            : $"unknown key; did you mean {EditDistance.Nearest(key, SettingScopes.Stored)}?";
+    }
+
+    private static Task<(string? Error, int Deleted)> CommitAsync(
+        RespServices services, NodeSettings settings, Dictionary<string, string> typed)
+    {
+        var stored = settings.Stored;
+        // CLUSTER IDENTITY may have chosen another, and the new values must fit that.
+        typed["cluster.identity"] = SettingValues.OfCluster(services, settings)["cluster.identity"];
+        LoadedSettings next;
+        try
+        {
+            next = StoredSettings.Override(stored.ApplyTo(settings.Own), typed);
+        }
+        catch (SettingsException e)
+        {
+            return Task.FromResult<(string?, int)>(($"ERR CONFIG SET failed - {e.Message}", 0));
+        }
+
+        var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
+        return services.Share!(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
+    }
+}

@@ -1,0 +1,72 @@
+using System.Security.Cryptography;
+using System.Text;
+using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
+using Cluster.Storage;
+using Cluster.Storage.Platform;
+using Cluster.Storage.State;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Resources;
+
+/// <summary>
+/// Issues the node's certificate at each start, and again after a third of its lifetime. It needs no other node. The file is replaced
+/// atomically, and <see cref="NodeCertificate"/> reloads it.
+/// </summary>
+internal sealed class CertificateIssuer : IDisposable
+{
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
+
+    private readonly ClusterSettings _settings;
+    private readonly ILogger _log;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private DateTimeOffset? _issuedAt;
+    private string? _failure;
+
+    /// <exception cref="SettingsException">There is no certificate, and none can be issued.</exception>
+    public CertificateIssuer(ClusterSettings settings, ILogger log, TimeProvider time)
+    {
+        (_settings, _log, _time) = (settings, log, time);
+        RenewIfDue();
+        // A full disk must not prevent a start while the last certificate is still good.
+        if (_failure is not null && !File.Exists(settings.Tls.Certificate)) throw new SettingsException($"cluster.tls: {_failure}");
+        _timer = time.CreateTimer(_ => RenewIfDue(), null, CheckEvery, CheckEvery);
+    }
+
+    /// <summary>Why the last attempt has failed, or null.</summary>
+    public string? Failure => Volatile.Read(ref _failure);
+
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    public static NodeAuthority Read(AuthorityFiles files) =>
+        new(File.ReadAllText(files.Certificates), files.Key.Length == 0 ? null : File.ReadAllText(files.Key));
+
+    public void Dispose() => _timer.Dispose();
+
+    private IEnumerable<string> Hosts()
+    {
+        string[] configured = [_settings.Remoting.Host, _settings.Resp.Host, _settings.RespAnnounced.Host, _settings.Http.Host];
+        return configured.Where(host => host.Length > 0 && !SettingsRules.IsAny(host))
+            .Concat(_settings.Authority!.Hosts)
+            .Concat(["localhost", "127.0.0.1", "::1"]);
+    }
+
+    /// <summary>A clock that is set back would leave a certificate that is not valid yet.</summary>
+    private void RenewIfDue()
+    {
+        var now = _time.GetUtcNow();
+        if (_issuedAt is { } last && now > last - CheckEvery && now < last + (NodeAuthority.NodeLifetime / 3)) return;
+        try
+        {
+            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, Hosts(), now);
+            StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
+            (_issuedAt, _failure) = (now, null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException
+            or StorageException)
+        {
+            string failure = $"no certificate can be issued with {_settings.Authority!.Key}: {e.Message}";
+            if (Interlocked.Exchange(ref _failure, failure) != failure) _log.LogError("{Failure}", failure);
+        }
+    }
+}

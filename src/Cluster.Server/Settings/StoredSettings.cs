@@ -1,0 +1,55 @@
+using System.Text.Json.Serialization;
+using Akka.Configuration;
+using Cluster.Node.Configuration;
+
+namespace Cluster.Server.Settings;
+
+/// <summary>The settings that a cluster with a set of defaults keeps for all its nodes (docs/formats/shared-config.md).</summary>
+/// <param name="Revision">Rises with each change, so that none is applied to values that it was not checked with.</param>
+/// <param name="Values">By key, as <see cref="SettingsReader.Values"/> has them.</param>
+internal sealed record StoredSettings(long Revision, IReadOnlyDictionary<string, string> Values)
+{
+    private const string Origin = "the cluster's settings";
+
+    /// <summary>Those of a cluster without a set. Each of its nodes follows its own files.</summary>
+    public static readonly StoredSettings None = new(0, new Dictionary<string, string>());
+
+    [JsonIgnore]
+    public bool AreKept => Revision > 0;
+
+    /// <summary>What a cluster stores that takes its settings from this node.</summary>
+    public static StoredSettings Of(LoadedSettings loaded) => None.With(SettingScopes.Stored.ToDictionary(key => key, loaded.ValueOf));
+
+    /// <summary>The node's own settings, with some replaced.</summary>
+    /// <exception cref="SettingsException">A value is invalid, or does not fit the others.</exception>
+    public static LoadedSettings Override(LoadedSettings own, IReadOnlyDictionary<string, string> values) =>
+        SettingsLoader.Load([LayerOf(values), .. own.Layers]);
+
+    /// <summary>The next revision. Equal values give equal text.</summary>
+    public StoredSettings With(IReadOnlyDictionary<string, string> changes)
+    {
+        var values = new SortedDictionary<string, string>(Values.ToDictionary(), StringComparer.Ordinal);
+        foreach (var (key, value) in changes) values[key] = value;
+        return new(Revision + 1, values);
+    }
+
+    /// <summary>The same for a restored cluster. It may be a trial, which must neither write to the archive nor expire it.</summary>
+    public StoredSettings WithoutArchive() =>
+        With(new Dictionary<string, string> { ["cluster.archive.url"] = "", ["cluster.archive.replaces"] = "[]" });
+
+    /// <summary>What a node of this cluster runs with. Its own files decide only the node's settings (M46).</summary>
+    /// <exception cref="SettingsException">The cluster's settings do not fit those of the node.</exception>
+    public LoadedSettings ApplyTo(LoadedSettings own)
+    {
+        if (!AreKept && own.Settings.Defaults.Length == 0) return own;
+        HashSet<string> ignored = AreKept
+            ? [.. SettingScopes.Stored, "cluster.shards"]
+            : [DefaultSets.Key, ClientSettings.FirstUsersKey];
+        var known = Values.Where(setting => SettingScopes.Stored.Contains(setting.Key)).ToDictionary();
+        return SettingsLoader.Load([LayerOf(known), .. own.Layers.Select(layer => layer.Without(ignored))]);
+    }
+
+    private static ConfigLayer LayerOf(IReadOnlyDictionary<string, string> values) => new(
+        Origin,
+        values.Count == 0 ? Config.Empty : ConfigLayer.Parse(Definition.FileOf(values), Origin));
+}

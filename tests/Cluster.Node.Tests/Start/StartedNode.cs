@@ -1,0 +1,103 @@
+using Cluster.Node.Tests.Support;
+using Cluster.Scenarios.Harness;
+using Cluster.Server.Api.Status;
+using Xunit;
+
+namespace Cluster.Node.Tests.Start;
+
+/// <summary>A node on loopback that keeps its folder and ports through restarts, and the verbs on its machine.</summary>
+internal sealed class StartedNode(string name, params string[] arguments) : IDisposable
+{
+    private readonly Folder _folder = new();
+    private NodeProcess? _process;
+
+    public int Port { get; } = Ports.Take();
+
+    public int HttpPort { get; } = Ports.Take();
+
+    public int RemotingPort { get; } = Ports.Take();
+
+    public string Data => Path.Combine(_folder.Path, "data");
+
+    public string Seed => $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{RemotingPort}\"]";
+
+    public string Log => _process?.Errors ?? "";
+
+    /// <summary>What follows the arguments at the next start.</summary>
+    public string[] More { get; set; } = [];
+
+    public static string[] Defining(params IEnumerable<string> definitions) => [.. definitions.SelectMany(text => new[] { "-D", text })];
+
+    public NodeProcess Launch(params (string, string)[] variables)
+    {
+        _process?.Dispose();
+        string[] own = Defining(
+            $"cluster.node-name={name}", $"cluster.resp.port={Port}", $"cluster.http.port={HttpPort}",
+            $"akka.remote.dot-netty.tcp.port={RemotingPort}", "cluster.memory-limit=512MiB");
+        return _process = NodeProcess.Start([.. arguments, "--data", Data, .. own, .. More], [Home, .. variables]);
+    }
+
+    public async Task StartAsync(params (string, string)[] variables) => await Launch(variables).ReadyAsync();
+
+    public async Task StopAsync()
+    {
+        _process!.Terminate();
+        Assert.Equal(0, await _process.ExitCodeAsync());
+    }
+
+    public async Task RefusesAsync(string cause, params string[] more)
+    {
+        (var before, More) = (More, more);
+        int code = await Launch().ExitCodeAsync();
+        More = before;
+        Assert.True(code == 2 && Log.Contains(cause, StringComparison.Ordinal), $"code {code}: {Log}");
+    }
+
+    /// <summary>With --listen the verb finds the node by itself.</summary>
+    public async Task<(int Code, string Output)> TryVerbAsync(params string[] words)
+    {
+        string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
+        using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password)]);
+        string output = await verb.RestAsync();
+        int code = await verb.ExitCodeAsync();
+        return (code, code == 2 ? verb.Errors : output);
+    }
+
+    /// <summary>For verbs and commands.</summary>
+    public string Password { get; set; } = "";
+
+    public async Task<string> VerbAsync(params string[] words)
+    {
+        var (code, output) = await TryVerbAsync(words);
+        Assert.True(code == 0, $"{string.Join(' ', words)}: code {code}: {output}");
+        return output.Trim();
+    }
+
+    /// <summary>Waits for a status that the condition holds for.</summary>
+    public async Task<ClusterStatus> StatusAsync(Func<ClusterStatus, bool> holds)
+    {
+        ClusterStatus? status = null;
+        await Poll.UntilAsync("the status has settled", async () =>
+        {
+            var (code, output) = await TryVerbAsync("status", "--json");
+            status = code == 2 ? null : ApiJson.Read<ClusterStatus>(System.Text.Encoding.UTF8.GetBytes(output));
+            return status is not null && holds(status) ? null : output;
+        }, Poll.Seldom);
+        return status!;
+    }
+
+    public async Task<string> CallAsync(params string[] command)
+    {
+        using var client = RespClient.Connect(Port);
+        if (Password.Length > 0) await client.CallAsync("AUTH", Password);
+        return $"{await client.AnswerAsync(command)}";
+    }
+
+    public void Dispose()
+    {
+        _process?.Dispose();
+        _folder.Dispose();
+    }
+
+    private (string, string) Home => ("XDG_DATA_HOME", _folder.Path);
+}

@@ -1,0 +1,128 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Cluster.Actors.Remoting;
+using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
+using Cluster.TestSupport;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Cluster.Server.Tests.Resources;
+
+public sealed class CertificateIssuerTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly SteppedTime _time = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void The_certificate_names_the_shared_name_first_and_every_host()
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority, "cluster.resp.host=db1", "cluster.tls.hosts=[balancer.example, \"fd00::7\"]");
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        using var issued = Trusted(settings, authority);
+        Assert.Equal(NodeAuthority.SharedName, issued.GetNameInfo(X509NameType.DnsName, forIssuer: false));
+        Assert.All(["db1", "balancer.example", "fd00::7", "127.0.0.1"], host => Assert.True(issued.MatchesHostname(host), host));
+        Assert.False(issued.MatchesHostname("db2"));
+    }
+
+    [Fact]
+    public void It_is_renewed_long_before_it_ends_for_years()
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        for (int step = 0; step < 40; step++)
+        {
+            _time.Pass(TimeSpan.FromDays(20));
+            using var issued = Trusted(settings, authority);
+            Assert.True(issued.NotAfter - _time.Now > TimeSpan.FromDays(59));
+        }
+    }
+
+    [Fact]
+    public void A_renewal_that_fails_is_reported_and_tried_again_while_the_old_certificate_stays()
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        File.Delete(settings.Authority!.Key);
+        _time.Pass(TimeSpan.FromDays(31));
+        Assert.Contains(settings.Authority.Key, issuer.Failure);
+        Trusted(settings, authority).Dispose();
+
+        File.WriteAllText(settings.Authority.Key, authority.Key);
+        _time.Pass(TimeSpan.FromMinutes(1));
+        Assert.Null(issuer.Failure);
+    }
+
+    [Fact]
+    public void An_intermediate_RSA_authority_of_the_user_issues_certificates_that_its_root_vouches_for()
+    {
+        using var rootKey = ECDsa.Create();
+        using var root = AuthorityRequest(new("CN=root", rootKey, HashAlgorithmName.SHA256))
+            .CreateSelfSigned(_time.Now.AddDays(-2), _time.Now.AddDays(40));
+        using var key = RSA.Create(2048);
+        using var middle = AuthorityRequest(new("CN=middle", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1))
+            .Create(root.SubjectName, X509SignatureGenerator.CreateForECDsa(rootKey), _time.Now.AddDays(-1), _time.Now.AddDays(30), [1]);
+        string pem = string.Join("\r\n", key.ExportRSAPrivateKeyPem(), middle.ExportCertificatePem(), root.ExportCertificatePem());
+        var authority = NodeAuthority.Parse(pem);
+        Assert.DoesNotContain("KEY", authority.Certificates);
+
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        using var issued = Trusted(settings, new NodeAuthority(root.ExportCertificatePem(), key: null));
+        Assert.Equal(middle.NotAfter, issued.NotAfter);
+        Assert.Contains("root", Assert.Throws<CryptographicException>(() => NodeAuthority.Parse(middle.ExportCertificatePem())).Message);
+    }
+
+    private static CertificateRequest AuthorityRequest(CertificateRequest request)
+    {
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return request;
+    }
+
+    private ClusterSettings SettingsWith(NodeAuthority authority, params string[] definitions)
+    {
+        var (certificates, key) = (Path.Combine(_folder.Path, "authority.pem"), Path.Combine(_folder.Path, "authority.key"));
+        File.WriteAllText(certificates, authority.Certificates);
+        File.WriteAllText(key, authority.Key);
+        string[] files = [$"cluster.tls.authority={certificates}", $"cluster.tls.authority-key={key}"];
+        return SettingsLoader.Load([], [.. files, .. definitions], _folder.Path).Settings;
+    }
+
+    private X509Certificate2 Trusted(ClusterSettings settings, NodeAuthority authority)
+    {
+        var issued = X509Certificate2.CreateFromPemFile(settings.Tls.Certificate);
+        using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(authority.Roots())! };
+        chain.ChainPolicy.ExtraStore.ImportFromPemFile(settings.Tls.Certificate);
+        chain.ChainPolicy.VerificationTime = _time.Now.LocalDateTime;
+        Assert.True(chain.Build(issued), string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation)));
+        return issued;
+    }
+
+    /// <summary>Its one timer fires once for each step.</summary>
+    private sealed class SteppedTime : TimeProvider
+    {
+        private TimerCallback? _tick;
+
+        public DateTimeOffset Now { get; private set; } = DateTimeOffset.UtcNow;
+
+        public override DateTimeOffset GetUtcNow() => Now;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            _tick = callback;
+            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+
+        public void Pass(TimeSpan time)
+        {
+            Now += time;
+            _tick!(null);
+        }
+    }
+}

@@ -38,7 +38,7 @@ public sealed class JoiningTests : IDisposable
         Assert.DoesNotContain(text[1..], _second.Log);
         await _second.RefusesAsync("not made with this cluster's present secret", "--join", forged);
         await _second.RefusesAsync("belongs to another cluster than the token, so nothing was sent", "--join", misled);
-        Assert.DoesNotContain("join", foreign.Log);
+        Assert.DoesNotContain("(token)", foreign.Log);
         Assert.Contains("has expired", await PostAsync(expired));
         Assert.Equal(["node.lock"], Directory.GetFileSystemEntries(_second.Data).Select(Path.GetFileName));
 

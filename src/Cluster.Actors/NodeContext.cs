@@ -55,6 +55,9 @@ public sealed class NodeContext
     /// <summary>What a move may take of the disk. It must not block.</summary>
     internal Func<long> SpareDiskBytes { get; init; } = static () => long.MaxValue;
 
+    /// <summary>The disk hangs or fails, so other nodes should lead. It must not block.</summary>
+    internal Func<bool> IsDiskUnfit { get; init; } = static () => false;
+
     internal NodeAddresses Addresses { get; } = new();
 
     /// <summary>Where messages for that node go.</summary>

@@ -285,7 +285,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         (_departure, _host) = (new Departure(host, mark, Log), host);
         if (_listening.TrySetResult()) _ = SettleAsync();
         var end = host.RunAsync(_stop.Task);
-        if (await Task.WhenAny(host.Ready, end).ConfigureAwait(false) != end) _ready.SetResult();
+        if (await Task.WhenAny(host.Ready, end).ConfigureAwait(false) != end) _ready.TrySetResult();
         await ((Task)end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (host.IsOutdated && !_stop.Task.IsCompleted) return false;
         await _running.CancelAsync().ConfigureAwait(false);

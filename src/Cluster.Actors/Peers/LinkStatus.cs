@@ -104,6 +104,8 @@ public sealed class LinkDirectory
     /// <summary>Null for a node to which this one has never tried to link.</summary>
     internal PeerRequests? RequestsTo(Guid node) => _links.GetValueOrDefault(node)?.Requests;
 
+    internal bool IsLinked(Guid node) => _links.GetValueOrDefault(node) is { Connected: true };
+
     internal LinkStatus Of(Guid node) =>
         _links.GetOrAdd(node, _ => new LinkStatus(node) { Requests = new(stream => Accept?.Invoke(stream) == true) });
 }

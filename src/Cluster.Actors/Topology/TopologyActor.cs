@@ -439,7 +439,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     private void ReviewPenalties(long now)
     {
         var cutBefore = _penalties.Cut;
-        bool isNews = _penalties.Review(_content, _tls?.IsRefused() == true, now);
+        bool isNews = _penalties.Review(_content, _tls?.IsRefused() == true || _node.IsDiskUnfit(), now);
         _node.CutLinks = _penalties.Cut;
         if (!isNews) return;
         _reportedAt = long.MinValue / 2;

@@ -22,6 +22,8 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes", ExpectKey = "cluster.bootstrap-expect";
 
+    public static string NameOf(int index) => "node-" + (index + 1).ToString(CultureInfo.InvariantCulture);
+
     /// <exception cref="SettingsException">A definition is invalid. No process has been started.</exception>
     public static LocalPlan Create(int nodes, IReadOnlyList<string> definitions, string? dataDir, IReadOnlyList<string>? files = null)
     {
@@ -48,7 +50,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         var settings = loaded.Settings;
         var own = new Dictionary<string, string>
         {
-            ["cluster.node-name"] = "node-" + (index + 1).ToString(CultureInfo.InvariantCulture),
+            ["cluster.node-name"] = NameOf(index),
             ["cluster.resp.port"] = Port(settings.Resp.Port, index),
             ["cluster.http.port"] = Port(settings.Http.Port, index),
             ["akka.remote.dot-netty.tcp.port"] = Port(settings.Remoting.Port, index),

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
-using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
@@ -43,8 +43,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, string?
         if (topology.Nodes.Length > 1)
             throw new NodeRefusedException($"the cluster in {folder.Data} has other nodes, which would lack the secret and the authority "
                 + "that --listen makes. Start this node as before; docs/operations/security.md has the steps for TLS");
-        string? line = SharedDocument.Read(topology.SharedConfig).Users.GetValueOrDefault(AccessControl.DefaultName);
-        if (line is null || UserEditor.Parse(line) is { IsOpen: true })
+        if (SharedDocument.Read(topology.SharedConfig).NeedsNoPassword)
             throw new NodeRefusedException($"the cluster in {folder.Data} needs no password, and --listen would open it to the network. "
                 + "Start it without --listen, send `CONFIG SET requirepass PASSWORD`, stop it, and repeat this command");
         folder.WriteMember(NewSecret(), Authority(), identity, hasJoined: false);
@@ -66,7 +65,10 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, string?
         if (authorityFile is null) return NodeAuthority.Create(DateTimeOffset.UtcNow);
         try
         {
-            return NodeAuthority.Parse(File.ReadAllText(authorityFile));
+            var own = NodeAuthority.Parse(File.ReadAllText(authorityFile));
+            if (own.Key is null || own.Roots()[0].Extensions.OfType<X509KeyUsageExtension>().Any()) return own;
+            throw new CryptographicException("it names no key usage, so Python and other strict clients would refuse it. "
+                + "With openssl, add -addext keyUsage=critical,keyCertSign");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {

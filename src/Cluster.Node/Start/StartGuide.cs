@@ -16,11 +16,13 @@ internal sealed class StartGuide(StartFolder folder)
     {
         if (!folder.IsMember) return [ForLoopback([node.Resp], node.Http)];
         int colon = node.Resp.LastIndexOf(':');
+        // A restored cluster, or one from loopback, has only the users that it had.
+        string user = folder.JoinedPin is null && !File.Exists(folder.FirstFile) ? "USER" : Founding.Administrator;
         string[] connection =
         [
             $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {node.Resp[..colon]} -p {node.Resp[(colon + 1)..]} "
-                + $"--user {Founding.Administrator} --askpass",
-            $"console: https://{node.Http}/",
+                + $"--user {user} --askpass",
+            $"console: https://{InUrl(node.Http)}/",
             "add a node: run `cluster token` here, and `cluster start --listen HOST --join TOKEN` there",
         ];
         if (folder.JoinedPin is not null || !Directory.Exists(folder.Keep)) return connection;
@@ -38,4 +40,7 @@ internal sealed class StartGuide(StartFolder folder)
         ? [$"{node} still has the archive's private key. Move {folder.Keep} off that machine: "
             + "if its disk is lost, nothing can be restored."]
         : [];
+
+    private static string InUrl(string address) =>
+        address.LastIndexOf(':') is var colon && address.IndexOf(':') < colon ? $"[{address[..colon]}]{address[colon..]}" : address;
 }

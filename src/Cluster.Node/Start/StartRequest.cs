@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
+using Cluster.Node.Local;
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
@@ -27,7 +29,10 @@ internal sealed record StartRequest(
             throw new NodeRefusedException($"the cluster in {folder.Data} has formed without the defaults {DefaultSets.Newest}. Start it "
                 + $"with `cluster node` as before, and run `cluster config adopt {DefaultSets.Newest}`. Or use another --data");
         // With shards and without a topology, the folder is damaged. The node says so.
-        bool isNew = topology is null && ShardFolders.In(folder.Data).Count == 0;
+        bool isNew = topology is null && !ShardFolders.AreIn(folder.Data);
+        if (isNew && ShardFolders.AreIn(Path.Combine(folder.Data, LocalPlan.NameOf(0))))
+            throw new NodeRefusedException($"{folder.Data} has the cluster of a start with --nodes. Repeat that, or use another --data");
+        if (topology is { Nodes.Length: 1 }) RefuseLateProtection(given, SharedDocument.Read(topology.SharedConfig));
         if ((Listen ?? folder.Host) is { } name)
         {
             var host = ListenHost.Of(name);
@@ -39,11 +44,25 @@ internal sealed record StartRequest(
         else throw new NodeRefusedException("--listen HOST is missing: the name or address at which other machines reach this one");
 
         string[] first = isNew && folder.IsMember ? [folder.FirstFile] : [];
+        if (folder.IsMember && !File.Exists(folder.AuthorityKeyFile) && given.Text("cluster.tls.certificate").Length == 0)
+            throw new NodeRefusedException("the authority has come without its key. Put that into the file of --authority on the first "
+                + "node, or give each node -D cluster.tls.certificate=FILE");
         var loaded = SettingsLoader.Load([folder.NodeFile, .. first, .. Files], Definitions, folder.Data);
         if (loaded.Settings.Defaults.Length == 0) throw new NodeRefusedException($"without {DefaultSets.Key}, use `cluster node`");
-        if (folder.IsMember && !loaded.Settings.Tls.AreGiven)
-            throw new NodeRefusedException("the authority has come without its key, so each node needs -D cluster.tls.certificate=FILE");
+        if (isNew && folder.JoinedPin is not null && loaded.Settings.BootstrapExpect != 0)
+            throw new NodeRefusedException("remove cluster.bootstrap-expect: a node that joins must never found a cluster");
         return (loaded, folder);
+    }
+
+    /// <summary>Among several nodes this is an alarm, because the node may have missed the change.</summary>
+    private static void RefuseLateProtection(SettingsReader given, SharedDocument cluster)
+    {
+        if (given.Text(Protection.ArchiveKey).Length > 0 && cluster.Config!.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
+            throw new NodeRefusedException("the cluster has no archive, and a start does not change its settings. "
+                + "Start it without one, run `cluster config set archive.url URL`, and restart it");
+        if ((given.IsList(ClientSettings.PasswordKey) || given.Text(ClientSettings.PasswordKey).Length > 0) && cluster.NeedsNoPassword)
+            throw new NodeRefusedException("the cluster needs no password, and a start does not change its users. "
+                + "Start it without one, and send `CONFIG SET requirepass PASSWORD`");
     }
 
     private static Dictionary<string, string> IdentityOf(SettingsReader given, ListenHost host)

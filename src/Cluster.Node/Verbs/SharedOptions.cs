@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 
 namespace Cluster.Node.Verbs;
 
@@ -57,8 +58,17 @@ internal static class SharedOptions
         Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS; or set CLUSTER_AT. "
             + $"Credentials are read from {AdminClient.UserVariable} and {AdminClient.PasswordVariable}.",
         HelpName = "HOST:PORT",
-        DefaultValueFactory = _ => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address
+        DefaultValueFactory = result => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address
             ? address
-            : LocalAccess.OfMachine?.AddressOf(isClientPort) ?? loopback,
+            : LocalAddress(result, loopback, isClientPort),
     };
+
+    /// <param name="result">It has no parent when the help asks for the default.</param>
+    private static string LocalAddress(ArgumentResult result, string loopback, bool isClientPort)
+    {
+        if (result.Parent is null) return loopback;
+        string[] addresses = LocalAccess.DefaultAddresses(loopback, isClientPort);
+        if (addresses.Length > 1) result.AddError($"several clusters run on this machine: add --at {string.Join(" or --at ", addresses)}");
+        return addresses[0];
+    }
 }

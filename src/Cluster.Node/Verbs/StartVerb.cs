@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Local;
 using Cluster.Node.Start;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 
 namespace Cluster.Node.Verbs;
@@ -81,6 +82,9 @@ internal static class StartVerb
                 + "and --authority");
         string[] definitions = [$"{DefaultSets.Key}={DefaultSets.Newest}", .. request.Definitions];
         var plan = LocalPlan.Create(count, definitions, request.Data, request.Files);
+        string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
+        if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
+            throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
         foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);
         var started = plan.Nodes.Select(node => node with { Arguments = [Name, .. node.Arguments[1..]] });
         return LocalVerb.RunAsync(new LocalPlan([.. started]), console, StartGuide.ForLoopback);

@@ -83,6 +83,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private WatchedFile? _aclFile;
     private NodeCertificate? _certificate;
     private CertificateIssuer? _issuer;
+    private DiskProbe? _diskProbe;
     private SharedConfig? _founding;
     private NodeContext? _node;
     private ClockService? _clockKeeper;
@@ -117,7 +118,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Gives lines that follow the ready line.</summary>
     public Func<NodeEntry, IEnumerable<string>> Greeting { get; set; } = static _ => [];
 
-    /// <summary>It has joined a cluster with other settings, and has opened no shard. A new host on its folder gets those (M46).</summary>
+    /// <summary>Its cluster has other settings, and it has served no client. A new host on its folder gets those (M46).</summary>
     public bool IsOutdated => _outdated.Task.IsCompleted;
 
     /// <summary>Null until the ActorSystem runs.</summary>
@@ -186,14 +187,24 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             WriteTimeout = _settings.WriteTimeout,
             TraceOneIn = _settings.Telemetry.TraceOneIn,
         };
+        if (_settings.SteersClients)
+            (_resp.Withdrawal, _resp.Roles) = (new(_resp, () => _health.Shards is { IsCutOff: true }), new(_resp));
+        if (_settings.DiskCheckInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(_storage.Folder, _settings.DiskCheckInterval);
         if (_settings.Authority is { IssuesOwn: true }) _issuer = new CertificateIssuer(_settings, _log, TimeProvider.System);
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
-        var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology) { Issuer = _issuer });
+        var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology)
+        {
+            Issuer = _issuer,
+            Probe = _diskProbe,
+        });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
         _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         _bucketExpiry = new ExpirySchedule(_resp.Node, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
-        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"));
+        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"))
+        {
+            MayGoOn = HasNewestSettings,
+        };
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _health.Settings = new SettingsWatch(_resp, _configuration, _peers, () => _node?.Topology?.Content);
         _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
@@ -354,6 +365,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Secrets = _settings.Secret,
             OpenShards = OpenShards,
             SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue,
+            IsDiskUnfit = () => _diskProbe?.Problem is not null,
             EditSharedConfig = SharedDocument.Edit,
         };
     }
@@ -402,6 +414,23 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         return shards;
     }
 
+    /// <summary>The cluster may have changed them while this node was away (M46).</summary>
+    private bool HasNewestSettings()
+    {
+        try
+        {
+            if (_configuration.Fit(SharedDocument.SettingsOf(_node!.Topology!.Content))) return true;
+        }
+        catch (SettingsException e)
+        {
+            _log.LogError("going on with earlier settings, because the cluster's do not fit this node: {Cause}", e.Message);
+            return true;
+        }
+
+        _outdated.TrySetResult();
+        return false;
+    }
+
     private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
 
     /// <summary>Runs until it is asked to stop or <see cref="IsOutdated"/>, and returns the exit code.</summary>
@@ -432,6 +461,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _listeners?.StopAcceptingClients();
         if (_sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await TransferLeadershipsAsync().ConfigureAwait(false);
+        if (_resp?.Roles is { } roles) await roles.HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
         if (_bucketExpiry is not null) await _bucketExpiry.DisposeAsync().ConfigureAwait(false);
         if (_buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
@@ -443,6 +473,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _listenerFailures?.Dispose();
         _node?.Shards?.Dispose();
         if (_clockKeeper is not null) await _clockKeeper.DisposeAsync().ConfigureAwait(false);
+        _diskProbe?.Dispose();
         _storage?.Dispose();
         _logs.Dispose();
     }

@@ -3,9 +3,10 @@ namespace Cluster.Server.Redis;
 /// <summary>The libraries that need special treatment because leaders move here (docs/redis/clients.md#libraries).</summary>
 internal static class ClientLibraries
 {
+    public static bool IsStackExchange(ClientSession session) => session.LibraryName.StartsWith("SE.Redis", StringComparison.Ordinal);
+
     /// <summary>In cluster mode, StackExchange.Redis sends READONLY by itself while it has no connection to a key's leader.</summary>
-    public static bool SendsReadOnlyUnasked(ClientSession session) =>
-        session.BeganWithNodes && session.LibraryName.StartsWith("SE.Redis", StringComparison.Ordinal);
+    public static bool SendsReadOnlyUnasked(ClientSession session) => session.BeganWithNodes && IsStackExchange(session);
 
     /// <summary>node-redis applies an invalidation to a read in flight only if it names the key.</summary>
     public static bool NeedsNamedInvalidations(ClientSession session) =>

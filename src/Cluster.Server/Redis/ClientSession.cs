@@ -76,6 +76,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>Null until the connection runs.</summary>
     public RespConnection? Connection { get; set; }
 
+    /// <summary>Sets the silence after which TCP looks whether the client is still there. Null without a socket.</summary>
+    public Action<TimeSpan>? ProbeWhenSilent { get; set; }
+
     /// <summary>Null while CLIENT TRACKING is off.</summary>
     public Tracker? Tracker { get; set => (field, HasNeverTracked) = (value, HasNeverTracked && value is null); }
 

@@ -129,6 +129,9 @@ internal sealed class RespConnection
 
     public bool HasTurn => _turn is not null && !_waitsForTurn;
 
+    /// <summary>What has arrived, from the current command on. For the reader only.</summary>
+    public ReadOnlySpan<byte> UnreadInput => _received.Unread;
+
     public long HeldBytes => _lane.HeldBytes;
 
     private ReplySink Sink => Writer.Sink;

@@ -12,6 +12,7 @@ using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
 using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -48,6 +49,13 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     /// <summary>Set for the connections of the Sentinel port.</summary>
     internal Sentinel? Sentinel { get; init; }
+
+    /// <summary>Null without cluster.resp.steer-clients, like <see cref="Roles"/>.</summary>
+    internal Withdrawal? Withdrawal { get; set; }
+
+    internal ClientRoles? Roles { get; set; }
+
+    internal long LastClientId => Volatile.Read(ref _lastClientId);
 
     /// <summary>The mode in HELLO and INFO.</summary>
     public string Mode => Sentinel is not null ? "sentinel" : Identity == Identity.Cluster ? "cluster" : "standalone";

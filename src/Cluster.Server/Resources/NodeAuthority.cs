@@ -52,6 +52,8 @@ internal sealed class NodeAuthority(string certificates, string? key)
             throw new CryptographicException("it lacks the certificate of the root");
         string certificates = all.ExportCertificatePems() + "\n";
         if (!pem.Contains("PRIVATE KEY-----", StringComparison.Ordinal)) return new(certificates, null);
+        if (pem.Contains("ENCRYPTED", StringComparison.Ordinal))
+            throw new CryptographicException("its key has a passphrase, which `openssl pkey -in KEY` removes");
         using var issuer = X509Certificate2.CreateFromPem(pem, pem);
         if (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is not { CertificateAuthority: true })
             throw new CryptographicException("its first certificate is not that of an authority");

@@ -15,6 +15,8 @@ internal static class ShardFolders
         [.. Directory.EnumerateDirectories(dataFolder,
             Prefix + "*").Where(static path => TryParse(Path.GetFileName(path), out _)).Order(StringComparer.Ordinal)];
 
+    public static bool AreIn(string folder) => Directory.Exists(folder) && In(folder).Count > 0;
+
     public static bool IsName(string name) => TryParse(name, out _);
 
     private static bool TryParse(string name, out int shard)

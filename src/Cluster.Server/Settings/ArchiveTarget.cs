@@ -51,6 +51,8 @@ public sealed record ArchiveTarget
     internal static ArchiveTarget? Read(SettingsReader reader)
     {
         string url = reader.Text(Url);
+        if (url.Split(':', 2) is [var scheme and ("s3" or "abs" or "gs"), not ['/', '/', ..]] && !Directory.Exists($"{scheme}:"))
+            throw new SettingsException($"{Url}: expected two slashes after {scheme}:");
         string accessKey = reader.Text("cluster.archive.access-key");
         string secretKey = reader.Text("cluster.archive.secret-key");
         var keepFor = reader.Duration("cluster.archive.keep-for", TimeSpan.Zero, TimeSpan.FromDays(36500));

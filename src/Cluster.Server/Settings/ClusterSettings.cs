@@ -69,6 +69,11 @@ public sealed record ClusterSettings
 
     internal bool DrainKeepsCopies { get; init; }
 
+    internal bool SteersClients { get; init; }
+
+    /// <summary>Zero disables the check.</summary>
+    internal TimeSpan DiskCheckInterval { get; init; }
+
     public required int MovesPerNode { get; init; }
 
     /// <summary>Zero disables leader balancing.</summary>

@@ -9,7 +9,7 @@ internal static class SettingScopes
     public static readonly IReadOnlySet<string> Stored = Keys("""
         defaults identity shared-config routing key-scope used-memory all-databases drain-keeps-copies
         commit-policy fsync reads clock-drift-percent max-clock-skew write-timeout election-timeout commit-lag-max
-        down-after replace-after keep-retired-shards moves-per-node balance-leaders-after
+        down-after replace-after keep-retired-shards moves-per-node balance-leaders-after disk-check-interval
         slots.max-bytes slots.max-records slots.max-idle feed-large-strings maxmemory maxmemory-policy
         archive.url archive.recipients archive.compress archive.rpo-target archive.segment-age archive.when-behind
         archive.max-behind-bytes archive.snapshot-interval archive.layered-snapshots archive.keep-for archive.keep-snapshots
@@ -18,7 +18,7 @@ internal static class SettingScopes
         sqlite.databases sqlite.sync-interval sqlite.compaction-interval sqlite.transaction-retention sqlite.retention
         sqlite.limits.wait sqlite.limits.statement sqlite.limits.transaction sqlite.limits.idle-transaction sqlite.limits.idle-stream
         sqlite.limits.reply-bytes sqlite.limits.result-bytes sqlite.limits.value-bytes sqlite.limits.databases
-        resp.notify-keyspace-events resp.accept-secret sentinel.master-name
+        resp.notify-keyspace-events resp.accept-secret resp.steer-clients sentinel.master-name
         http.require-credentials http.require-tls http.anonymous-writes
         """);
 

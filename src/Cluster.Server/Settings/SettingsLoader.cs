@@ -152,6 +152,8 @@ public static class SettingsLoader
             KeepRetiredShards = reader.Duration("cluster.keep-retired-shards", TimeSpan.Zero, TimeSpan.FromDays(365)),
             ReplaceAfter = reader.Duration("cluster.replace-after", TimeSpan.Zero, TimeSpan.FromDays(365)),
             DrainKeepsCopies = reader.Switch("cluster.drain-keeps-copies"),
+            SteersClients = reader.Switch("cluster.resp.steer-clients"),
+            DiskCheckInterval = reader.Duration("cluster.disk-check-interval", TimeSpan.Zero, TimeSpan.FromMinutes(10)),
             MovesPerNode = reader.Integer("cluster.moves-per-node", 1, 1024),
             BalanceLeadersAfter = reader.Duration("cluster.balance-leaders-after", TimeSpan.Zero, TimeSpan.FromDays(1)),
             CommitLagMax = reader.Duration("cluster.commit-lag-max", TimeSpan.Zero, TimeSpan.FromMinutes(10)),

@@ -33,9 +33,17 @@ internal sealed record StoredSettings(long Revision, IReadOnlyDictionary<string,
         return new(Revision + 1, values);
     }
 
-    /// <summary>The same for a restored cluster. It may be a trial, which must neither write to the archive nor expire it.</summary>
-    public StoredSettings WithoutArchive() =>
-        With(new Dictionary<string, string> { ["cluster.archive.url"] = "", ["cluster.archive.replaces"] = "[]" });
+    /// <summary>
+    /// The same for a restored cluster. It may be a trial, which must neither write to the archive nor expire it. Its node may have no
+    /// certificate, so HTTP needs TLS there only if the client port does.
+    /// </summary>
+    public StoredSettings ForRestoredCluster()
+    {
+        const string TlsKey = "cluster.http.require-tls";
+        var changes = new Dictionary<string, string> { ["cluster.archive.url"] = "", ["cluster.archive.replaces"] = "[]" };
+        if (Values.GetValueOrDefault(TlsKey) == "on") changes[TlsKey] = "auto";
+        return With(changes);
+    }
 
     /// <summary>What a node of this cluster runs with. Its own files decide only the node's settings (M46).</summary>
     /// <exception cref="SettingsException">The cluster's settings do not fit those of the node.</exception>

@@ -101,6 +101,17 @@ public sealed partial class Broker
         }
     }
 
+    /// <summary>False for a node that is unreachable.</summary>
+    internal bool HasSubscriberAt(Guid node, TopicKind kind, ReadOnlySpan<byte> name)
+    {
+        lock (Lock)
+        {
+            foreach (var peer in _peers)
+                if (peer.Node == node) return peer.IsReachable && peer.Subscribers[kind].ContainsKey(name);
+            return false;
+        }
+    }
+
     /// <summary>The number of topics with subscribers on this node.</summary>
     public int CountTopics(TopicKind kind)
     {

@@ -7,6 +7,9 @@ public enum TopicKind : byte
     Channel = 0,
     Pattern = 1,
     ShardChannel = 2,
+
+    /// <summary>A client that may be connected to several nodes. Nothing is published to it. Needs feature level 9.</summary>
+    Client = 3,
 }
 
 /// <summary>One published message on its way to the subscribers of this node.</summary>

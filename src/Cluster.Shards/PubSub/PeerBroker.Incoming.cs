@@ -113,7 +113,8 @@ internal sealed partial class PeerBroker
                 if (count > 0) counts[body] = count;
                 else counts.Remove(body);
                 break;
-            case EntryKind.Message when TryReadTopic(ref body, out var topic, out int length) && length <= body.Length:
+            case EntryKind.Message when TryReadTopic(ref body, out var topic, out int length) && length <= body.Length
+                && topic != TopicKind.Client:
                 broker.DeliverLocally(topic, body[..length], body[length..]);
                 break;
             case EntryKind.StateEnd:
@@ -153,6 +154,6 @@ internal sealed partial class PeerBroker
         if (body.Length < Broker.TopicFieldBytes) return false;
         (kind, number) = ((TopicKind)body[0], BinaryPrimitives.ReadInt32LittleEndian(body[1..]));
         body = body[Broker.TopicFieldBytes..];
-        return kind <= TopicKind.ShardChannel && number >= 0;
+        return kind <= TopicKind.Client && number >= 0;
     }
 }

@@ -1,10 +1,11 @@
 namespace Cluster.Actors.PubSub;
 
-/// <summary>A value for each channel, pattern and shard channel. Not thread-safe.</summary>
+/// <summary>A value for each topic. Not thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TopicTable<T>
 {
-    private readonly Dictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>>[] _tables = [NewTable(), NewTable(), NewTable()];
+    private readonly Dictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>>[] _tables =
+        [.. Enum.GetValues<TopicKind>().Select(_ => NewTable())];
 
     public Dictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>> this[TopicKind kind] => _tables[(int)kind];
 

@@ -35,4 +35,7 @@ public static class FeatureLevels
 
     /// <summary>The users and settings in the topology may hold a set of defaults, and the settings of the whole cluster.</summary>
     public const int StoredSettings = 9;
+
+    /// <summary>Nodes may tell each other which clients they have (docs/formats/broker-stream.md).</summary>
+    public const int ClientTopics = 9;
 }

@@ -15,7 +15,7 @@ public sealed class DowningActorTests
     private static readonly TopologySnapshot Snapshot = new(1, TopologyContent.Initial(Guid.NewGuid(), 1, 1, [Node]), [NodeStatus.Up]);
 
     [Theory]
-    [InlineData(LeaderPenalties.RefusedCertificate, true)]
+    [InlineData(LeaderPenalties.Impaired, true)]
     [InlineData(LeaderPenalties.CutLink, false)]
     public void Only_the_penalty_for_a_cut_link_keeps_a_leader_from_downing(int penalty, bool downs)
     {

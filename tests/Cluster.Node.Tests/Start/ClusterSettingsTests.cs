@@ -101,6 +101,23 @@ public sealed class ClusterSettingsTests
     }
 
     [Fact]
+    public async Task A_node_that_has_missed_a_change_of_settings_serves_only_with_the_new_ones()
+    {
+        using var first = new StartedNode("first", ["start", .. Defining(Usual[1..])]);
+        using var second = new StartedNode("second", ["node", .. Defining([first.Seed])]);
+        using var away = new StartedNode("away", ["node", .. Defining([first.Seed])]);
+        foreach (var node in (StartedNode[])[first, second, away]) await node.StartAsync();
+        await UntilAsync(first, status => status is { Alarms: [], Shards: [{ InService: 3 }] });
+        await away.StopAsync();
+        using var archive = new Folder();
+        Assert.Contains("the archive is not encrypted", await first.VerbAsync("config", "set", "archive.url", archive.Path));
+
+        await away.StartAsync();
+        var row = Array.Find((await ConfigAsync(away)).Settings, one => one.Key == Protection.ArchiveKey)!;
+        Assert.Equal(["first", "second"], row.Differing.Order());
+    }
+
+    [Fact]
     public async Task A_promotion_ends_the_stale_reads_of_a_reader_also_on_its_open_connections()
     {
         using var first = new StartedNode("first", ["node", "--standalone", .. Defining(Usual)]);

@@ -75,6 +75,22 @@ public sealed class StartRequestTests : IDisposable
         Assert.Contains("needs no password", await RefusalAsync("127.0.0.1"));
     }
 
+    [Theory]
+    [InlineData("cluster.resp.password=late", "CONFIG SET requirepass")]
+    [InlineData("cluster.archive.url=late", "cluster config set archive.url")]
+    public async Task A_protection_that_a_later_start_could_not_give_is_refused(string definition, string remedy)
+    {
+        StoreTopology(Founded(await PrepareAsync(listen: null)));
+        Assert.Contains(remedy, await RefusalAsync(listen: null, definition));
+    }
+
+    [Fact]
+    public async Task One_node_is_not_founded_beside_the_data_of_several()
+    {
+        Directory.CreateDirectory(Path.Combine(_folder.Path, "node-1", "shard-0000"));
+        Assert.Contains("--nodes", await RefusalAsync(listen: null));
+    }
+
     private static SharedConfig Founded(LoadedSettings loaded) =>
         SharedDocument.Founding(StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.FirstUsers, new AccessControl([])));
 
@@ -86,9 +102,10 @@ public sealed class StartRequestTests : IDisposable
         new BootstrapFile(CurrentPlatform.Files, _folder.Path).Save(state);
     }
 
-    private async Task<LoadedSettings> PrepareAsync(string? listen) =>
-        (await new StartRequest([], ["akka.remote.dot-netty.tcp.port=0"], _folder.Path, listen, null, null).PrepareAsync()).Settings;
+    private async Task<LoadedSettings> PrepareAsync(string? listen, params string[] more) =>
+        (await new StartRequest([], ["akka.remote.dot-netty.tcp.port=0", .. more], _folder.Path, listen, null, null).PrepareAsync())
+        .Settings;
 
-    private async Task<string> RefusalAsync(string? listen) =>
-        (await Assert.ThrowsAsync<NodeRefusedException>(() => PrepareAsync(listen))).Message;
+    private async Task<string> RefusalAsync(string? listen, params string[] more) =>
+        (await Assert.ThrowsAsync<NodeRefusedException>(() => PrepareAsync(listen, more))).Message;
 }

@@ -108,6 +108,19 @@ public sealed class AlarmScenarios : IDisposable
         await nodes[0].IsHealthyAsync();
     }
 
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "disk-unfit")]
+    public async Task An_idle_leader_whose_disk_hangs_hands_over_its_shards_until_the_disk_works_again()
+    {
+        using var cluster = new FaultyCluster(3, OneShard, "cluster.disk-check-interval=1s", "cluster.balance-leaders-after=0s");
+        var nodes = await cluster.StartHealthyAsync();
+        await nodes[0].SendAsync("CLUSTER", "TRANSFER", "0", "node-3");
+        cluster.Disk.Freeze();
+        await nodes[0].AlarmAsync("disk-unfit", $"Check the disk of {cluster.OnDisk.Folder} on node-3");
+        await Poll.UntilAsync("others lead", async () => (await nodes[0].TopologyAsync()).NotLedBy(["node-1", "node-2"]), Poll.Seldom);
+        cluster.Disk.Thaw();
+        await nodes[0].IsHealthyAsync();
+    }
+
     [Fact, Trait("Tier", "3"), Trait(Alarms, "database bucket")]
     public async Task Copies_of_a_database_and_a_bucket_follow_again_once_their_folders_have_room()
     {

@@ -77,9 +77,16 @@ public class StoredSettingsTests
     public void A_restored_cluster_keeps_the_key_and_does_not_use_the_old_archive()
     {
         var original = StoredSettings.Of(Load([Set, .. OtherValues.For(Load(Set)).Select(setting => $"{setting.Key}={setting.Value}")]));
-        var restored = original.WithoutArchive().ApplyTo(Load());
+        var restored = original.ForRestoredCluster().ApplyTo(Load());
         Assert.Null(restored.Settings.Archive);
         Assert.Contains(OtherValues.Recipient, restored.ValueOf("cluster.archive.recipients"));
+    }
+
+    [Fact]
+    public void A_restored_cluster_that_required_TLS_for_HTTP_starts_without_a_certificate()
+    {
+        var original = StoredSettings.Of(Load(Set)).With(new Dictionary<string, string> { ["cluster.http.require-tls"] = "on" });
+        Assert.Equal("auto", original.ForRestoredCluster().ApplyTo(Load()).ValueOf("cluster.http.require-tls"));
     }
 
     private static LoadedSettings Load(params string[] definitions) => SettingsLoader.Load([], definitions, dataDir: null);

@@ -102,7 +102,7 @@ internal sealed class TopologyModel(ScaleWorld world, ScaleNode node, TopologyCo
 
     private void Tick()
     {
-        if (Penalties.Review(Content, isCertificateRefused: false, Now))
+        if (Penalties.Review(Content, isImpaired: false, Now))
             _reportedAt = 0;
         Publish();
         SendReport();

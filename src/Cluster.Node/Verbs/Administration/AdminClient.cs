@@ -6,6 +6,7 @@ using System.Text.Json;
 using Cluster.Node.Configuration;
 using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 
 namespace Cluster.Node.Verbs.Administration;
@@ -151,7 +152,9 @@ internal static class AdminClient
             var (user, password) = SecretFor(host, port) is { } secret
                 ? (User.SecretName, secret)
                 : (Environment.GetEnvironmentVariable(UserVariable), Environment.GetEnvironmentVariable(PasswordVariable));
-            var signingIn = Task.Run(() => TrySignIn(channel, user, password), cancellation);
+            // Another host may be mistyped, and the target of another option may be another cluster.
+            bool offersSecret = option == "--at" && SettingsRules.IsLoopback(host);
+            var signingIn = Task.Run(() => TrySignIn(channel, user, password, offersSecret), cancellation);
             if (await signingIn.WaitAsync(cancellation).ConfigureAwait(false)) return channel;
             channel.Dispose();
             return null;
@@ -170,7 +173,7 @@ internal static class AdminClient
     }
 
     /// <summary>Detects a missing or wrong password now, not after hours of work. False if an HTTP server answers.</summary>
-    public static bool TrySignIn(RespChannel channel, string? user, string? password)
+    public static bool TrySignIn(RespChannel channel, string? user, string? password, bool offersSecret = false)
     {
         // The password must not go to a port that speaks HTTP or expects TLS.
         string answer = channel.Send(["PING"]).TrimStart('-');
@@ -179,7 +182,7 @@ internal static class AdminClient
             : string.IsNullOrEmpty(password) ? null : ["AUTH", password];
         // Other errors are harmless: the node may need no password, or may still be opening its shards.
         if (command is not null) answer = channel.Send(command).TrimStart('-');
-        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && SignsInWithSecret(channel)) return true;
+        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && offersSecret && SignsInWithSecret(channel)) return true;
         bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
         // Surrounding white space may be part of the password, or the line ending of the file it was read from.
         if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);

@@ -7,7 +7,7 @@ namespace Cluster.Node.Verbs.Administration;
 /// <summary>`config`, `config get`, `config set` and `config adopt`: the settings that belong to the cluster.</summary>
 internal static class ConfigVerb
 {
-    private const string Restart = "Restart them one at a time, each when `cluster status` says that it may stop.";
+    private const string Restart = "Restart them one at a time. With three or more, wait until `cluster status` says that each may stop.";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -56,6 +56,8 @@ internal static class ConfigVerb
         command.SetAction(async (parsed, cancellation) =>
         {
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
+            if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
+                throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
             using (var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false))
                 client.Call(["CONFIG", "SET", .. values.SelectMany(pair => new[] { pair.Key, pair.Value })]);
             var output = parsed.InvocationConfiguration.Output;
@@ -64,6 +66,9 @@ internal static class ConfigVerb
             var changed = rows.Where(row => values.Exists(pair => pair.Key == row.Key));
             string[] pending = [.. changed.SelectMany(row => row.Differing).Distinct()];
             if (pending is not []) output.WriteLine($"These take it at their next start: {string.Join(", ", pending.Order())}. {Restart}");
+            if (values.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
+                && Protection.AdviceOnEncryption(rows.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
+                output.WriteLine($"Warning: {advice}");
             return ExitCode.Ok;
         });
         return command;

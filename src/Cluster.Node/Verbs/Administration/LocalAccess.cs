@@ -1,5 +1,9 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
 using Cluster.Node.Configuration;
@@ -22,23 +26,35 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
     /// <summary>The default of --data, and that under the shipped unit and image.</summary>
     private static readonly string[] UsualFolders = ["data", "/var/lib/cluster/data"];
 
-    private static readonly Lazy<LocalAccess?> Found = new(Find);
+    private static readonly Lazy<LocalAccess[]> Running = new(Find);
 
     private string[] _addresses = [];
+    private Guid? _cluster;
 
-    /// <summary>Null if no such node runs here.</summary>
-    public static LocalAccess? OfMachine => Found.Value;
-
-    /// <summary>Has the data folder of this user's last start.</summary>
-    private static string PointerFile => Path.Combine(
+    /// <summary>Has a file with the path of each data folder that this user has started.</summary>
+    private static string PointerFolder => Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-        "cluster", "last-start");
+        "cluster", "started");
 
     /// <summary>Null unless that is a port of a node of this machine's cluster.</summary>
     public static LocalAccess? For(string host, int port) =>
-        OfMachine is { } local && local._addresses.Contains($"{host.Trim('[', ']')}:{port}", StringComparer.OrdinalIgnoreCase)
-            ? local
-            : null;
+        Array.Find(Running.Value, local => local._addresses.Contains($"{host.Trim('[', ']')}:{port}", StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// What a verb without an address may mean: one address for each cluster with a node here. A node that listens at the address on
+    /// loopback stays the only choice, because a trial or a script must not reach another cluster.
+    /// </summary>
+    public static string[] DefaultAddresses(string loopback, bool isClientPort)
+    {
+        var nodes = Running.Value;
+        if (nodes is []) return [loopback];
+        var usual = IPEndPoint.Parse(loopback);
+        bool isTaken = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+            .Any(open => open.Port == usual.Port && (open.Address.Equals(usual.Address) || open.Address.Equals(IPAddress.Any)));
+        if (!isTaken) return [.. nodes.DistinctBy(node => node._cluster).Select(node => node.AddressOf(isClientPort))];
+        string[] names = [loopback, $"localhost:{usual.Port}"];
+        return [Array.Find(nodes, node => names.Contains(node.Client) || names.Contains(node.Http))?.AddressOf(isClientPort) ?? loopback];
+    }
 
     /// <summary>Returns a problem, if verbs will not find the node from every folder.</summary>
     public static string? Publish(StartFolder folder, ClusterSettings settings)
@@ -51,13 +67,16 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         if (UsualFolders.Contains(folder.Data)) return null;
         try
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(PointerFile)!);
-            File.WriteAllText(PointerFile, folder.Data);
+            Directory.CreateDirectory(PointerFolder);
+            foreach (string gone in Directory.GetFiles(PointerFolder).Where(file => PathIn(file) is [_, ..] path && !Path.Exists(path)))
+                File.Delete(gone);
+            string name = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(folder.Data)), 0, 8);
+            File.WriteAllText(Path.Combine(PointerFolder, name), folder.Data);
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"verbs will find this node only as ./data, because {PointerFile} cannot be written: {e.Message}";
+            return $"verbs will find this node only as ./data, because {PointerFolder} cannot be written: {e.Message}";
         }
     }
 
@@ -74,10 +93,23 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 
     public X509Certificate2Collection ReadRoots() => new NodeAuthority(File.ReadAllText(AuthorityFile), key: null).Roots();
 
-    private static LocalAccess? Find()
+    private static LocalAccess[] Find()
     {
-        string[] last = File.Exists(PointerFile) ? [File.ReadAllText(PointerFile)] : [];
-        return UsualFolders.Concat(last).Select(TryRead).FirstOrDefault(access => access is not null);
+        string[] pointers = Directory.Exists(PointerFolder) ? Directory.GetFiles(PointerFolder) : [];
+        return [.. UsualFolders.Concat(pointers.Order().Select(PathIn).Where(path => path != "")).Select(TryRead).OfType<LocalAccess>()];
+    }
+
+    /// <summary>Empty if another start has just removed the file.</summary>
+    private static string PathIn(string pointer)
+    {
+        try
+        {
+            return File.ReadAllText(pointer);
+        }
+        catch (FileNotFoundException)
+        {
+            return "";
+        }
     }
 
     /// <summary>Null if the folder is absent, is another user's, or has no running node.</summary>
@@ -90,7 +122,9 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
             string pid = File.ReadAllText(Path.Combine(dataFolder, DataFolderLock.PidFileName));
             using var running = Process.GetProcessById(int.Parse(pid, System.Globalization.CultureInfo.InvariantCulture));
             var access = ApiJson.Read<LocalAccess>(File.ReadAllBytes(file));
-            var nodes = StoredTopology.In(dataFolder)?.Nodes ?? [];
+            var topology = StoredTopology.In(dataFolder);
+            var nodes = topology?.Nodes ?? [];
+            access._cluster = topology?.ClusterId;
             var clients = access.Client is null ? [] : nodes.Select(node => node.Resp).Append(access.Client);
             access._addresses = [access.Http, .. nodes.Select(node => node.Http), .. clients];
             return access;

@@ -40,6 +40,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
         Adopt(stored);
     }
 
+    /// <summary>Asked once the node knows the newest topology. If it returns false, the node starts again and serves nobody first.</summary>
+    public Func<bool> MayGoOn { private get; init; } = static () => true;
+
     /// <summary>Called before the node serves data.</summary>
     public void Attach(NodeContext node, TopologyContent first)
     {
@@ -127,7 +130,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
     private async Task<bool> TryCatchUpAsync(string? ownDefault)
     {
         if (await SendAsync(new SharedChange { Fallback = ownDefault }).ConfigureAwait(false) is { Error: not null }) return false;
-        if (!_resp.Access.IsBehind) return true;
+        if (!_resp.Access.IsBehind || !MayGoOn()) return true;
         lock (_copy)
         {
             _copy.AdoptSettings();

@@ -32,6 +32,13 @@ internal sealed record Protection(string Key, Func<string, bool> IsGivenBy, stri
         return !IsMoot(node, key, other) && protection.IsGivenBy(other) && !protection.IsGivenBy(node.Values[key]) ? protection : null;
     }
 
+    /// <summary>Null unless the cluster's values give it an archive without encryption.</summary>
+    public static string? AdviceOnEncryption(IReadOnlyDictionary<string, string> values) =>
+        values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients") == "[]"
+            ? "the archive is not encrypted, and holds all data and the users' password hashes. Make a key with `age-keygen`, "
+                + "and give its public half to `cluster config set archive.recipients`."
+            : null;
+
     /// <summary>The other value would protect nothing on that node, which has no archive or no TLS for clients.</summary>
     private static bool IsMoot(NodeValues node, string key, string other) => key switch
     {

@@ -93,6 +93,7 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
             && settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
             findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "
                 + "`cluster config set archive.url URL` gives it one.");
+        if (Protection.AdviceOnEncryption(settings.Stored.Values) is { } advice) findings.Advice.Add(advice);
     }
 
     /// <summary>A value that the node started with is no contradiction: the cluster has changed since.</summary>

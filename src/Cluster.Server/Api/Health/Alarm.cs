@@ -13,6 +13,7 @@ internal enum AlarmKind
     OlderRelease,
     NotReady,
     DiskFull,
+    DiskUnfit,
     Memory,
     Clock,
     CertificateExpires,

@@ -11,6 +11,10 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
     /// <summary>A node that has just joined may learn of a leader before it has a link with it.</summary>
     public bool LacksLinkToLeader => Serving.Any(cell => LeaderOf(cell) is { } leader && IsUnlinked(leader));
 
+    /// <summary>No shard has a leader in reach, and no election among the linked nodes is going to change that.</summary>
+    public bool IsCutOff => Serving.All(LacksLeader) && node.Topology?.Content is { } content
+        && !Serving.Any(cell => content.Placements.ElementAtOrDefault(cell.Shard) is { IsDefault: false } voters && HasMajority(voters));
+
     public IEnumerable<Guid> CutLinks => node.CutLinks;
 
     public bool HearsAll => node.Topology is { } topology && !topology.Levels.Contains(null);
@@ -51,6 +55,9 @@ internal sealed class ShardAvailability(NodeContext node, ShardDirectory directo
 
     /// <summary>Commands need a peer link, but reports arrive without one.</summary>
     private bool IsUnlinked(Guid leader) => node.Links.All.Any(link => link.Node == leader && !link.Connected);
+
+    private bool HasMajority(IReadOnlyList<Guid> voters) =>
+        2 * voters.Count(voter => voter == node.Contact.Self.Id || node.Links.IsLinked(voter)) > voters.Count;
 
     private Guid? ReportedLeader(ShardCell cell) =>
         node.Members[cell.Shard].Leader is { } leader && node.Topology?.Hears(leader) == true ? leader : null;

@@ -13,8 +13,13 @@ internal sealed class MachineMonitor(
 
     public CertificateIssuer? Issuer { private get; init; }
 
+    public DiskProbe? Probe { private get; init; }
+
     public IEnumerable<Alarm> AlarmsOf(string node)
     {
+        if (Probe?.Problem is { } problem)
+            yield return Alarm.Of(AlarmKind.DiskUnfit, problem,
+                $"Check the disk of {storage.Folder} on {node}. If it is broken, stop that node and send `CLUSTER REPLACE {node}`.");
         if (storage.Environment.Space?.Shortage is not null)
             yield return Alarm.Of(AlarmKind.DiskFull, "the disk is nearly full",
                 $"Free some space for {storage.Folder} on {node}, or enlarge that disk, until `cluster.free-bytes-high` is free.");

@@ -137,6 +137,8 @@ internal sealed class Listeners : IAsyncDisposable
         memory?.Tick(resp.DataLimit.Policy.Evicts);
         resp.Data.Tick();
         resp.Guard.Tick();
+        resp.Withdrawal?.Tick();
+        resp.Roles?.Tick();
         sentinel?.Guard.Tick();
         sentinel?.Sentinel!.AnnounceChange();
         resp.Pause.Tick(resp.Clients);

@@ -1,4 +1,5 @@
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Redis.Steering;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
@@ -8,6 +9,7 @@ internal static class ConnectionCommands
 {
     public static void Ping(CommandRouter router, CommandArguments arguments)
     {
+        if (TurnsAway(router)) return;
         if (arguments.Count <= 2 && router.IsInSubscriberMode) SubscriptionCommands.Pong(router, arguments);
         else if (arguments.Count == 1) router.Local("+PONG\r\n"u8);
         else if (arguments.Count == 2) Echo(router, arguments);
@@ -16,11 +18,22 @@ internal static class ConnectionCommands
 
     public static void Echo(CommandRouter router, CommandArguments arguments)
     {
+        if (TurnsAway(router)) return;
         int from = router.Round.Plan.LocalLength;
         var output = router.Round.Plan.BeginLocal();
         output.Bulk(arguments[1]);
         output.Flush();
         router.Round.Plan.EndLocal(from);
+    }
+
+    /// <summary>Libraries test a server with PING or ECHO. Returns true if this node cannot serve, and has said so.</summary>
+    private static bool TurnsAway(CommandRouter router)
+    {
+        if (router.Services.Withdrawal is not { } withdrawal || router.IsCollecting) return false;
+        if (router.Backend is null) router.Fail(router.Services.Loading);
+        else if (withdrawal.IsActive && !router.Session.ReadOnly) router.Fail(Withdrawal.Reason);
+        else return false;
+        return true;
     }
 
     /// <summary>HELLO [version [AUTH user password] [SETNAME name]]: the new version holds from this reply on.</summary>

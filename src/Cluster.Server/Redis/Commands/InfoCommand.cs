@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
@@ -16,15 +17,37 @@ internal static class InfoCommand
     /// <summary>Clients choose their features by it. The expiry of fields came with 7.4 there, and with the databases here.</summary>
     public static string RedisVersion(RespServices services) => services.Databases > 1 ? "7.4.0" : "7.2.0";
 
-    public static void Info(CommandRouter router, CommandArguments arguments) =>
-        router.Answer(static (ref output, asked, given) => output.Text(TextOf(asked, given)), arguments);
+    public static void Info(CommandRouter router, CommandArguments arguments)
+    {
+        bool asksForRole = arguments.Count == 2 && arguments.Is(1, "REPLICATION"u8) && !router.IsCollecting;
+        if (asksForRole && router.Services.Roles?.LeaderAnswers(router.Session) is { } wait)
+            router.Round.EndWithReplyOf(() => ReplicationAfterAsync(wait, new CommandRouter(router.Services, router.Session)));
+        else router.Answer(static (ref output, asked, given) => output.Text(TextOf(asked, given)), arguments);
+    }
 
     public static string TextOf(CommandRouter router, CommandArguments arguments)
     {
-        var text = new StringBuilder();
+        List<string> wanted = [];
         foreach (string section in Sections)
+            if (Wanted(section, arguments)) wanted.Add(section);
+        return TextOf(router, wanted);
+    }
+
+    private static async Task<byte[]> ReplicationAfterAsync(Task wait, CommandRouter router)
+    {
+        await wait.ConfigureAwait(false);
+        var reply = new ArrayBufferWriter<byte>();
+        var output = new RespOutput(reply, router.Session.Protocol);
+        output.Text(TextOf(router, ["replication"]));
+        output.Flush();
+        return reply.WrittenSpan.ToArray();
+    }
+
+    private static string TextOf(CommandRouter router, List<string> sections)
+    {
+        var text = new StringBuilder();
+        foreach (string section in sections)
         {
-            if (!Wanted(section, arguments)) continue;
             if (text.Length > 0) text.Append("\r\n");
             string title = section == "cpu" ? "CPU" : char.ToUpperInvariant(section[0]) + section[1..];
             text.Append("# ").Append(title).Append("\r\n");
@@ -251,7 +274,7 @@ internal static class InfoCommand
                 Line("acl_access_denied_channel", services.Access.Log.Total("channel"));
                 break;
             case "replication":
-                RoleReplies.Info(services, Line);
+                RoleReplies.Info(router, Line);
                 Line("shards_led", ClusterCommands.ShardsLed(services));
                 Replication(services, Line);
                 break;

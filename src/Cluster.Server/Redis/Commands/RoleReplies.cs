@@ -2,7 +2,7 @@ namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
 /// What ROLE and INFO say of primaries and replicas. Every voter is a primary, because it accepts writes and may lead. A reader is a
-/// replica of <see cref="TopologyView.Primary"/>.
+/// replica of <see cref="TopologyView.Primary"/>. So is a voter for the clients that <see cref="Steering.ClientRoles"/> sends to the leader.
 /// </summary>
 internal static class RoleReplies
 {
@@ -31,14 +31,14 @@ internal static class RoleReplies
     {
         var view = router.Services.Topology.Current;
         long offset = router.Services.Data.Sum(static cell => cell.CommitLsn);
-        if (OwnReader(router.Services) is { } own)
+        if (AsReplica(router) is { } own)
         {
             var (host, port) = PrimaryOf(view);
             output.ArrayHeader(5);
             output.Bulk("slave"u8);
             output.Bulk(host);
             output.Integer(port);
-            output.Bulk(view.Primary is null ? "connect" : view.IsInService(own) ? "connected" : "sync");
+            output.Bulk(view.Primary is null ? "connect" : IsInService(view, own) ? "connected" : "sync");
             output.Integer(offset);
             return;
         }
@@ -59,10 +59,10 @@ internal static class RoleReplies
     }
 
     /// <summary>The first lines of the section on replication.</summary>
-    public static void Info(RespServices services, Action<string, object> line)
+    public static void Info(CommandRouter router, Action<string, object> line)
     {
-        var view = services.Topology.Current;
-        if (OwnReader(services) is not { } own)
+        var (services, view) = (router.Services, router.Services.Topology.Current);
+        if (AsReplica(router) is not { } own)
         {
             line("role", "master");
             foreach (var (index, reader) in view.Readers.Where(view.IsInService).Index())
@@ -78,8 +78,8 @@ internal static class RoleReplies
         line("role", "slave");
         line("master_host", host);
         line("master_port", port);
-        line("master_link_status", view.Primary is not null && view.IsInService(own) ? "up" : "down");
-        line("master_sync_in_progress", view.Primary is not null && !view.IsInService(own) ? 1 : 0);
+        line("master_link_status", view.Primary is not null && IsInService(view, own) ? "up" : "down");
+        line("master_sync_in_progress", view.Primary is not null && !IsInService(view, own) ? 1 : 0);
         line("slave_repl_offset", OffsetOf(view, own));
         line("slave_priority", 0);
         line("slave_read_only", services.BeginsReadOnly ? 1 : 0);
@@ -88,4 +88,12 @@ internal static class RoleReplies
     /// <summary>A replica always names a primary. Any voter will do while there is no leader.</summary>
     public static (string Host, int Port) PrimaryOf(TopologyView view) =>
         ClusterCommands.Split((view.Primary ?? view.Nodes.First(static node => !node.IsReader)).Resp);
+
+    /// <summary>A voter forwards what its own copies cannot serve.</summary>
+    private static bool IsInService(TopologyView view, NodeView node) => !node.IsReader || view.IsInService(node);
+
+    /// <summary>This node, if the client is to take it for a replica.</summary>
+    private static NodeView? AsReplica(CommandRouter router) => router.Services.Roles?.TellsReplica(router.Session) == true
+        ? router.Services.Topology.Current.Find(router.Services.NodeId)
+        : OwnReader(router.Services);
 }

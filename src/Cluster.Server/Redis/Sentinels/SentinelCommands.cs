@@ -56,7 +56,7 @@ internal static class SentinelCommands
                 output.Ok();
                 break;
             case ("replicas" or "slaves", 3):
-                ListReaders(ref output, router.Services.Topology.Current);
+                ListReplicas(ref output, router);
                 break;
             case ("sentinels", 3):
                 ListOthers(ref output, router);
@@ -99,10 +99,17 @@ internal static class SentinelCommands
     }
 
     /// <summary>Clients pass over a replica that is down, so one that rebuilds is called that too.</summary>
-    private static void ListReaders(ref RespOutput output, TopologyView view)
+    /// <remarks>
+    /// StackExchange.Redis, which names no library here, drops all its connections for a master that it has not been told of. So it
+    /// gets the other voters too.
+    /// </remarks>
+    private static void ListReplicas(ref RespOutput output, CommandRouter router)
     {
-        output.ArrayHeader(view.Readers.Count());
-        foreach (var reader in view.Readers)
+        var view = router.Services.Topology.Current;
+        bool listsVoters = router.Services.Sentinel!.SteersClients && router.Session.LibraryName.Length == 0;
+        NodeView[] replicas = [.. listsVoters ? view.Nodes.Where(node => node != view.Primary) : view.Readers];
+        output.ArrayHeader(replicas.Length);
+        foreach (var reader in replicas)
         {
             var ((host, port), primary) = (ClusterCommands.Split(reader.Resp), RoleReplies.PrimaryOf(view));
             bool serves = view.IsInService(reader);

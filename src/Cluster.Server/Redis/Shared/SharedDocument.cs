@@ -42,6 +42,11 @@ internal sealed class SharedDocument
 
     public static StoredSettings SettingsOf(TopologyContent topology) => Read(topology.SharedConfig).Config ?? StoredSettings.None;
 
+    /// <summary>For a cluster with a set of defaults, which keeps the default user.</summary>
+    [JsonIgnore]
+    public bool NeedsNoPassword =>
+        Users.GetValueOrDefault(AccessControl.DefaultName) is not { } line || UserEditor.Parse(line) is { IsOpen: true };
+
     /// <summary>That of a new cluster with a set of defaults. Equal users and settings give equal text.</summary>
     public static SharedConfig Founding(StoredSettings settings, IEnumerable<UserRules> users) =>
         new SharedDocument { Config = settings, Users = LinesOf(users) }.Write();
@@ -53,7 +58,7 @@ internal sealed class SharedDocument
     {
         var document = Read(archived);
         if (document.Config is null) return archived;
-        document.Config = document.Config.WithoutArchive();
+        document.Config = document.Config.ForRestoredCluster();
         return document.Write();
     }
 

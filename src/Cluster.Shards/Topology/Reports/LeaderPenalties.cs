@@ -4,14 +4,14 @@ using Cluster.Actors.Topology;
 namespace Cluster.Shards.Topology.Reports;
 
 /// <summary>
-/// Finds the nodes that should not lead, because some clients cannot reach them through their own node (docs/design/membership.md).
+/// Finds the nodes that should not lead, because they are impaired or some clients cannot reach them (docs/design/membership.md).
 /// Each node computes its own penalty and reports it. No node takes another's for less, so leadership does not circle.
 /// A penalty affects only the choice of leader, never safety.
 /// </summary>
 internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
 {
-    /// <summary>Its open connections still work, so this weighs less than one cut link.</summary>
-    public const int RefusedCertificate = 1;
+    /// <summary>Its certificate is refused, or its disk hangs. Its connections still work, so this weighs less than a cut link.</summary>
+    public const int Impaired = 1;
 
     /// <summary>For each node that runs and has no link with this one.</summary>
     public const int CutLink = 2;
@@ -35,10 +35,10 @@ internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
     public IReadOnlyDictionary<Guid, int> All { get; private set; } = None;
 
     /// <summary>Returns true if this node's report changes.</summary>
-    public bool Review(TopologyContent content, bool isCertificateRefused, long now)
+    public bool Review(TopologyContent content, bool isImpaired, long now)
     {
         bool isSettled = Own == 0 && Unheard.IsEmpty && All.Count == 0 && _cutSince.Count == 0;
-        return !(isSettled && !isCertificateRefused && AreAllLinked(content, now)) && Recompute(content, isCertificateRefused, now);
+        return !(isSettled && !isImpaired && AreAllLinked(content, now)) && Recompute(content, isImpaired, now);
     }
 
     /// <summary>The usual case, which allocates nothing.</summary>
@@ -53,7 +53,7 @@ internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
         return true;
     }
 
-    private bool Recompute(TopologyContent content, bool isCertificateRefused, long now)
+    private bool Recompute(TopologyContent content, bool isImpaired, long now)
     {
         ImmutableArray<Guid> others = [.. content.Nodes.Select(node => node.Id).Where(node => node != self)];
         var reports = others.Select(node => members.RecentReportOf(node, now)).OfType<NodeReport>().ToDictionary(report => report.Node);
@@ -73,7 +73,7 @@ internal sealed class LeaderPenalties(Guid self, ShardMembersMap members)
         foreach (var node in cut) _cutSince.TryAdd(node, now);
         Cut = [.. others.Where(node => _cutSince.TryGetValue(node, out long since) && now - since >= CutMicros)];
 
-        int own = Cut.Length * CutLink + (isCertificateRefused ? RefusedCertificate : 0);
+        int own = Cut.Length * CutLink + (isImpaired ? Impaired : 0);
         bool isNews = own != Own || !unheard.SequenceEqual(Unheard);
         (Own, Unheard) = (own, unheard);
 

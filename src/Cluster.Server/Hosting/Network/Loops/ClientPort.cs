@@ -140,6 +140,7 @@ internal sealed class ClientPort
     private async Task RunSessionAsync(LoopConnection connection, ClientSession session)
     {
         _services.Metrics.ConnectionOpened();
+        if (_services.Roles is not null) session.ProbeWhenSilent = connection.ProbeWhenSilent;
         _services.Clients.Add(session);
         try
         {

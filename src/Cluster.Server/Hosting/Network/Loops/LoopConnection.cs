@@ -48,6 +48,8 @@ internal sealed class LoopConnection : IDuplexPipe, IDisposable
         _stream.StaysOnLoop = true;
     }
 
+    public void ProbeWhenSilent(TimeSpan silence) => KeepAlive.Enable(_socket, silence);
+
     /// <summary>Any thread. Resets the connection, which ends its reads and flushes.</summary>
     public void Abort()
     {

@@ -2,6 +2,7 @@
 
 A pod gets one of the hosts of .ci/deploy.d/hosts, and a root folder with the system, the program and its volumes.
 It has one container, whose image is the program. Resource limits and network policies are not enforced.
+A pod with the label ipv6=true has only its host's IPv6 address. One that names no user gets one as from OpenShift.
 """
 import base64
 import http.client
@@ -19,8 +20,9 @@ from pathlib import Path
 
 WORK, PROGRAM = map(Path, sys.argv[1:])
 TRUST = ssl.create_default_context(cafile=WORK / "api/apiserver.crt")
-# The user, working folder and entry point of the Dockerfile.
-USER, FOLDER, ENTRY = 1654, "/var/lib/cluster", ["cluster"]
+# The working folder and entry point of the Dockerfile.
+FOLDER, ENTRY = "/var/lib/cluster", ["cluster"]
+ASSIGNED = {"runAsUser": 1000680000, "runAsGroup": 0, "fsGroup": 1000680000}
 # The host that was released last is taken first, so that pods return at each other's addresses.
 free_hosts = list(range(1, 10))
 last_host = {}
@@ -45,12 +47,12 @@ def secret(name):
     return {key: base64.b64decode(value) for key, value in objects["secrets"][name]["data"].items()}
 
 
-def replace(file, content, mode):
+def replace(file, content, mode, group=0):
     if file.exists() and file.read_bytes() == content:
         return
     new = file.with_name(f".{file.name}.new")
     new.write_bytes(content)
-    os.chown(new, 0, USER)
+    os.chown(new, 0, group)
     new.chmod(mode)
     new.rename(file)
 
@@ -64,6 +66,7 @@ class Pod(threading.Thread):
         super().__init__(daemon=True)
         self.name, self.uid, self.spec = pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]
         self.labels = pod["metadata"]["labels"]
+        self.user = ASSIGNED | self.spec["securityContext"]
         [self.container] = self.spec["containers"]
         self.folder = WORK / "pods" / self.uid
         self.deleted = threading.Event()
@@ -80,11 +83,11 @@ class Pod(threading.Thread):
         elif source := volume.get("configMap"):
             files = {key: text.encode() for key, text in objects["configmaps"][source["name"]]["data"].items()}
         else:
-            os.chown(folder, 0, self.spec["securityContext"]["fsGroup"])
+            os.chown(folder, 0, self.user["fsGroup"])
             folder.chmod(0o2775)
             return folder
         for item in source.get("items") or [{"key": key, "path": key} for key in files]:
-            replace(folder / item["path"], files[item["key"]], source["defaultMode"])
+            replace(folder / item["path"], files[item["key"]], source["defaultMode"], self.user["fsGroup"])
         return folder
 
     def command(self):
@@ -112,9 +115,9 @@ class Pod(threading.Thread):
         mounts.append((PROGRAM, "/opt/cluster", True))
         mounts += [(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in self.container["volumeMounts"]]
         script = [f"mount --bind -o X-mount.mkdir,{'ro' if fixed else 'rw'} {source} {root}{path}" for source, path, fixed in mounts]
-        user = "{runAsUser}:{runAsGroup}".format(**self.spec["securityContext"])
+        user = "--userspec={runAsUser}:{runAsGroup} --groups={fsGroup}".format(**self.user).split()
         arguments = map(expand, self.container.get("command", ENTRY) + self.container.get("args", []))
-        script.append(shlex.join(["exec", "chroot", f"--userspec={user}", str(root), "env", "-i", "-C", FOLDER,
+        script.append(shlex.join(["exec", "chroot", *user, str(root), "env", "-i", "-C", FOLDER,
                                   *(f"{name}={value}" for name, value in variables.items()), *arguments]))
         return "\n".join(script)
 
@@ -172,7 +175,7 @@ class Pod(threading.Thread):
         with hosts_lock:
             host = last_host[self.name] = next(host for host in reversed(free_hosts) if host != last_host.get(self.name))
             free_hosts.remove(host)
-        self.address = f"192.0.2.1{host}"
+        self.address = f"2001:db8::1{host}" if self.labels.get("ipv6") == "true" else f"192.0.2.1{host}"
         time.sleep(1)  # The pod's own name resolves before its container starts.
         while True:
             with open(WORK / f"{self.name}.log", "a") as log:

@@ -1,5 +1,12 @@
 # Every value of the chart, with its default. docs/operations/helm.md has the procedures.
 
+# The name of the Service, and the beginning of all other names. Empty = the release's name. It cannot change after the installation.
+# Set it if this chart is a dependency, because the parent's objects may have the release's name.
+fullnameOverride: ""
+
+# For the `condition` of a parent chart's dependency.
+enabled: true
+
 image:
   repository: localhost/cluster
   # Empty = the chart's version.
@@ -43,6 +50,8 @@ voters:
   podAnnotations: {}
   # Further settings of these nodes only.
   settings: ""
+  # true = an upgrade restarts no voter, and a pod gets the new values when you delete it. For mending a voter that is down.
+  manualRestarts: false
 
 # The nodes that follow the shards without a vote (docs/operations/readers.md). The values mean the same as those of the voters.
 readers:
@@ -80,9 +89,9 @@ tls:
 
 # The continuous backup (docs/operations/backup.md). Set either url or claim.
 archive:
-  # An object store, such as "s3://BUCKET/PREFIX?region=eu-west-1".
+  # An object store, such as "s3://BUCKET/PREFIX?region=eu-west-1". For a folder, set claim.
   url: ""
-  # A ReadWriteMany volume claim that user 1654 may write to.
+  # A ReadWriteMany volume claim that runAsUser may write to.
   claim: ""
   keepFor: 7d
   # The public age keys to encrypt to. Empty = no encryption.
@@ -104,6 +113,18 @@ networkPolicy:
 
 # The annotations of the pods' ServiceAccount, such as the role that may use the archive.
 serviceAccountAnnotations: {}
+
+# Further labels of the pods of nodes and Jobs, such as azure.workload.identity/use.
+podLabels: {}
+
+# The priority class of those pods.
+priorityClassName: ""
+
+# The user and group of those pods, and of their volumes. Choose it at the installation. assigned = the platform does, as OpenShift.
+runAsUser: 1654
+
+# true = the nodes listen on IPv6 and IPv4. Set it if the pods' first address is IPv6. false = only on IPv4.
+ipv6: false
 
 clusterDomain: cluster.local
 

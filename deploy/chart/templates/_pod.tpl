@@ -1,15 +1,30 @@
 {{/* The parts that the pods of nodes and of Jobs have in common. */}}
 
+{{/* As JSON. Takes (list $ LABELS), with the chart's own labels of that pod. */}}
+{{- define "cluster.podLabels" -}}
+{{- $labels := deepCopy (last .) }}
+{{- range $key, $value := (first .).Values.podLabels }}
+{{- if has $key (list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component") }}
+{{- fail (printf "podLabels: the chart sets %s itself, and selects its pods by it" $key) }}
+{{- end }}
+{{- $_ := set $labels $key (toJson $value | trimAll "\"") }}
+{{- end }}
+{{- toJson $labels }}
+{{- end }}
+
 {{/* Takes (list $ GROUP), where GROUP is the value voters or readers. */}}
 {{- define "cluster.pod" -}}
-serviceAccountName: {{ (first .).Release.Name }}
+serviceAccountName: {{ include "cluster.name" (first .) }}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 1654
-  runAsGroup: 1654
-  fsGroup: 1654
+  {{- $user := (first .).Values.runAsUser | default 1654 }}
+  {{- if ne (toString $user) "assigned" }}
+  runAsUser: {{ int64 $user }}
+  runAsGroup: {{ int64 $user }}
+  fsGroup: {{ int64 $user }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- with (first .).Values.image.pullSecrets }}
@@ -17,6 +32,9 @@ imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
   {{- end }}
+{{- end }}
+{{- with (first .).Values.priorityClassName }}
+priorityClassName: {{ quote . }}
 {{- end }}
 {{- with (last .).nodeSelector }}
 nodeSelector: {{ toJson . }}

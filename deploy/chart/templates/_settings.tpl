@@ -25,6 +25,7 @@ Every node gets the same limit, which the smallest volume decides.
 {{- $role := last . }}
 {{- $values := $root.Values }}
 {{- $group := get $values (print $role "s") }}
+{{- $everywhere := ternary "::" "0.0.0.0" (default false $values.ipv6) }}
 {{- $log := include "cluster.retainedLog" $root -}}
 cluster {
   role = {{ $role }}
@@ -38,8 +39,8 @@ cluster {
   archive.max-behind-bytes = {{ $log }}MiB
   secret-file = "/etc/cluster-credentials/secret"
   resp.acl-file = "/etc/cluster-credentials/users.acl"
-  resp.host = "0.0.0.0"
-  http.host = "0.0.0.0"
+  resp.host = "{{ $everywhere }}"
+  http.host = "{{ $everywhere }}"
   http.require-credentials = on
   {{- if $values.tls.enabled }}
   tls.certificate = "/etc/cluster-tls/tls.crt"

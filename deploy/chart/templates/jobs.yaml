@@ -41,7 +41,7 @@
   "plan-restore" (concat (list "cluster" "archive" "restore" "--dry-run") $archive)
   "list-archive" (concat (list "cluster" "archive" "list") $archive)
   "verify-archive" (concat (list "cluster" "archive" "verify") $archive)) $task }}
-{{- $labels := dict "app.kubernetes.io/name" "cluster-job" "app.kubernetes.io/instance" $.Release.Name | toJson }}
+{{- $labels := dict "app.kubernetes.io/name" "cluster-job" "app.kubernetes.io/instance" (include "cluster.name" $) | toJson }}
 
 {{- if eq $task "restore" }}
 ---
@@ -62,14 +62,14 @@ spec: {{- include "cluster.claim" $values.voters | nindent 2 }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ ternary $.Release.Name $pod $online }}-{{ $task }}
+  name: {{ ternary (include "cluster.name" $) $pod $online }}-{{ $task }}
   labels: {{ $labels }}
 spec:
   # An operator reads the log and decides whether to repeat it.
   backoffLimit: 0
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "cluster.podLabels" (list $ (fromJson $labels)) }}
     spec:
       {{- include "cluster.pod" (list $ $group) | nindent 6 }}
       restartPolicy: Never
@@ -78,7 +78,7 @@ spec:
           {{- include "cluster.container" (list $ $group) | nindent 10 }}
           command: {{ toJson $command }}
           args: {{ toStrings $values.job.args | toJson }}
-          env: {{- include "cluster.env" (list $ $.Release.Name) | nindent 12 }}
+          env: {{- include "cluster.env" (list $ (include "cluster.name" $)) | nindent 12 }}
           volumeMounts:
             {{- include "cluster.mounts" $ | nindent 12 }}
             {{- if $hasData }}
@@ -102,7 +102,7 @@ spec:
         - {name: data, persistentVolumeClaim: {claimName: data-{{ $pod }}}}
         {{- end }}
         {{- if $reports }}
-        - {name: reports, secret: {secretName: {{ $.Release.Name }}-reports, defaultMode: 288}} # 0440
+        - {name: reports, secret: {secretName: {{ include "cluster.name" $ }}-reports, defaultMode: 288}} # 0440
         {{- end }}
         {{- with $values.job.identitySecret }}
         - {name: identity, secret: {secretName: {{ quote . }}, defaultMode: 288}}

@@ -1,10 +1,10 @@
-{{- $job := printf "%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := printf "%s/%s" .Release.Namespace (include "cluster.name" .) }}
 {{- $labels := merge (dict) .Values.monitoring.labels (include "cluster.labels" . | fromYaml) | toJson }}
 {{- if .Values.monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "cluster.name" . }}
   labels: {{ $labels }}
 spec:
   selector:
@@ -32,7 +32,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "cluster.name" . }}
   labels: {{ $labels }}
 spec: {{- .Files.Get "alerts.yaml" | replace "job=\"cluster\"" (printf "job=%q" $job) | fromYaml | toYaml | nindent 2 }}
 {{- end }}

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ include "cluster.name" . }}-nodes
   labels: {{- include "cluster.labels" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -15,7 +15,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "cluster.name" . }}
   labels: {{- include "cluster.labels" . | nindent 4 }}
 spec:
   podSelector:
@@ -25,7 +25,7 @@ spec:
     # Nodes and Jobs reach every port.
     - from:
         - podSelector:
-            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}
+            matchLabels: {app.kubernetes.io/instance: {{ include "cluster.name" . }}}
             matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [cluster, cluster-job]}]
     - ports: [{port: 7379}, {port: 8379}]
       {{- with .Values.networkPolicy.clients }}

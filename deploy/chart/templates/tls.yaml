@@ -1,11 +1,12 @@
 {{- if and .Values.tls.enabled (not .Values.tls.secret) }}
+{{- $cluster := include "cluster.name" . }}
 {{- $name := include "cluster.tlsSecret" . }}
-{{- $keptAuthority := lookup "v1" "Secret" .Release.Namespace (print .Release.Name "-authority") }}
+{{- $keptAuthority := lookup "v1" "Secret" .Release.Namespace (print $cluster "-authority") }}
 {{- $authority := dict }}
 {{- with $keptAuthority }}
 {{- $authority = buildCustomCert (get .data "tls.crt") (get .data "tls.key") }}
 {{- else }}
-{{- $authority = genCA (print "authority of " .Release.Name) 7300 }}
+{{- $authority = genCA (print "authority of " $cluster) 7300 }}
 {{- end }}
 
 {{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
@@ -14,7 +15,7 @@
 {{- if or (not $keptAuthority) (lt $renewAfter (dateInZone "2006-01-02" now "UTC")) }}
 {{- /* Nodes compare the first name. The others are those that clients connect to. */}}
 {{- $hosts := list "cluster.internal" "localhost" (print "*." (include "cluster.domain" .)) }}
-{{- range list .Release.Name (print .Release.Name "-reader") }}
+{{- range list $cluster (print $cluster "-reader") }}
 {{- $service := print . "." $.Release.Namespace }}
 {{- $hosts = concat $hosts (list . $service (print $service ".svc") (print $service ".svc." $.Values.clusterDomain)) }}
 {{- end }}
@@ -27,7 +28,7 @@ apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls
 metadata:
-  name: {{ .Release.Name }}-authority
+  name: {{ $cluster }}-authority
   labels: {{- include "cluster.labels" . | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Api.Slots;
 using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
 
@@ -15,9 +16,11 @@ public sealed class ChangeSubscription
     private readonly string _slot;
     private readonly ChangeFeed _feed;
     private readonly SlotClient _slots;
+    private readonly RemoteChanges _remote;
     private int? _database = 0;
 
-    internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots) => (_slot, _feed, _slots) = (slot, feed, slots);
+    internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots, RemoteChanges remote) =>
+        (_slot, _feed, _slots, _remote) = (slot, feed, slots, remote);
 
     /// <summary>The numbers of the shards that have a feed. A move's parents come before their children.</summary>
     public IReadOnlyList<int> Shards => SlotClient.WithFeeds(_slots.Map);
@@ -25,11 +28,11 @@ public sealed class ChangeSubscription
     /// <summary>The same feed for another database than 0. A SWAPDB of that database ends it.</summary>
     /// <param name="database">From 0 to 15.</param>
     public ChangeSubscription OfDatabase(int database) => database is >= 0 and < DatabaseTable.Count
-        ? new(_slot, _feed, _slots) { _database = database }
+        ? new(_slot, _feed, _slots, _remote) { _database = database }
         : throw new ArgumentOutOfRangeException(nameof(database), database, "Expected a database from 0 to 15.");
 
     /// <summary>The same feed for all databases, with their swaps.</summary>
-    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots) { _database = null };
+    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots, _remote) { _database = null };
 
     /// <summary>Creates the slot on each shard that lacks it. It then keeps all later changes, within the default limits.</summary>
     public Task CreateAsync(CancellationToken cancellationToken = default) =>
@@ -51,9 +54,9 @@ public sealed class ChangeSubscription
 
     /// <summary>
     /// Reads all shards from the slot on, and waits for more. After a move it finishes the parents and goes on in their children, so the
-    /// changes of a key stay in order. This node needs a replica of each.
+    /// changes of a key stay in order.
     /// </summary>
-    /// <param name="after">By shard, a stored <see cref="ChangeBatch.Through"/>. Changes up to it are skipped.</param>
+    /// <param name="after">By shard, a stored <see cref="ChangeBatch.Through"/>. The slot must not have passed a later change.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     public async IAsyncEnumerable<ChangeBatch> ReadAsync(
         IReadOnlyDictionary<int, long>? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -108,23 +111,54 @@ public sealed class ChangeSubscription
     }
 
     /// <summary>
-    /// Reads one shard from the slot on, and waits for more. This node needs a replica of it. After a move it ends with an exception that
-    /// has <see cref="ChangeFeedException.Children"/>.
+    /// Reads one shard from the slot on, and waits for more. If this node's replica is missing or fails, it reads from another node. After
+    /// a move it ends with an exception that has <see cref="ChangeFeedException.Children"/>.
     /// </summary>
     /// <param name="shard">From 0.</param>
-    /// <param name="after">A stored <see cref="ChangeBatch.Through"/>. Changes up to it are skipped.</param>
+    /// <param name="after">A stored <see cref="ChangeBatch.Through"/>. The slot must not have passed a later change.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     public async IAsyncEnumerable<ChangeBatch> ReadAsync(
         int shard, long after = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var records in _feed.ReadPiecesAsync(Checked(shard), _slot, new Lsn(after), cancellationToken).ConfigureAwait(false))
+        Checked(shard);
+        for (var sources = _remote.RoundOf(shard); ;)
+        {
+            var pieces = sources.Dequeue() is { } other
+                ? _remote.ReadAsync(other, shard, _slot, after, _database, cancellationToken)
+                : ReadLocallyAsync(shard, after, cancellationToken);
+            await using var reading = pieces.GetAsyncEnumerator(cancellationToken);
+            for (long answers = 0; ; answers++)
+            {
+                try
+                {
+                    if (!await reading.MoveNextAsync().ConfigureAwait(false)) yield break;
+                }
+                catch (ChangeFeedException e) when (e.IsTransient && (answers > 1 || sources.Count > 0))
+                {
+                    // The reading fails when all sources of a round have failed. The first answer does not show that one works,
+                    // because it waits for nothing.
+                    if (answers > 1) sources = _remote.RoundOf(shard);
+                    break;
+                }
+
+                var piece = reading.Current;
+                after = piece.Through;
+                if (piece.Through > piece.After) yield return new ChangeBatch(shard, piece.Through, piece.Changes);
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<ChangePiece> ReadLocallyAsync(
+        int shard, long after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var records in _feed.ReadPiecesAsync(shard, _slot, new Lsn(after), cancellation).ConfigureAwait(false))
         {
             var changes = new List<Change>();
             for (var reader = new ChangeReader(records, _database); reader.TryNext(out var change);)
                 changes.Add(change with { Key = change.Key.ToArray(), Value = change.Value.ToArray() });
             // A slow application must not keep other readers from their turn at large records.
             records.Dispose();
-            if (records.Last > records.After) yield return new ChangeBatch(shard, records.Last.Value, changes);
+            yield return new ChangePiece(records.After.Value, records.Last.Value, changes);
         }
     }
 

@@ -116,7 +116,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         ArgumentException.ThrowIfNullOrEmpty(slot);
         _ = Self;
         var backend = Host!.Backend!;
-        return new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router));
+        return new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
     }
 
     /// <summary>

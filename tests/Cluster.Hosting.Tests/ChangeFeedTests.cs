@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cluster.Actors.Slots.Changes;
@@ -77,6 +78,74 @@ public sealed class ChangeFeedTests : IDisposable
         Assert.Equal("b=1", TextOf(await TakeAsync(feed.OfDatabase(1).ReadAsync(), 1)));
         Assert.Equal("a=1 b=1 c=2", TextOf(await TakeAsync(feed.OfAllDatabases().ReadAsync(), 3)));
     }
+
+    [Fact, Trait("Guarantee", "G40")]
+    public async Task A_position_is_refused_if_the_slot_has_passed_a_change_after_it()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        var feed = node.Changes("audit");
+        await feed.CreateAsync();
+        for (int i = 0; i < 10; i++) Assert.Equal("+OK", await node.CallAsync($"SET k{i} {i}"));
+        long[] lsns = [.. (await TakeAsync(feed.ReadAsync(), 10)).SelectMany(batch => batch.Changes).Select(change => change.Lsn.Value)];
+        await feed.ConfirmAsync(new ChangeBatch(0, lsns[6], []));
+
+        var positions = new Dictionary<int, long> { [0] = lsns[1] };
+        foreach (var reading in new[] { feed.ReadAsync(0, lsns[1]), feed.ReadAsync(positions) })
+        {
+            var gap = await Assert.ThrowsAsync<ChangeFeedException>(() => TakeAsync(reading, 1));
+            Assert.False(gap.IsTransient);
+            Assert.Contains($"has passed the change at LSN {lsns[2]} ", gap.Message);
+        }
+
+        using var reply = await _http.GetAsync(new Uri(node.HttpAddress, $"api/changes/audit?shard=0&after={lsns[5]}"), _deadline.Token);
+        Assert.Equal(HttpStatusCode.Conflict, reply.StatusCode);
+        Assert.Contains($"has passed the change at LSN {lsns[6]} ", await reply.Content.ReadAsStringAsync());
+        Assert.Equal("k7=7 k8=8 k9=9", TextOf(await TakeAsync(feed.ReadAsync(0, lsns[6]), 3)));
+    }
+
+    [Fact]
+    public async Task A_position_before_the_slot_is_accepted_if_no_change_lies_between_them()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        var feed = node.Changes("audit");
+        await feed.CreateAsync();
+        await node.CallAsync("SET a 1");
+        long stored = (await TakeAsync(feed.ReadAsync(), 1))[^1].Through;
+        await node.CallAsync("COPY a other DB 1");
+        await feed.ConfirmAsync((await TakeAsync(feed.OfDatabase(1).ReadAsync(), 1))[^1]);
+        await node.CallAsync("SET b 2");
+        Assert.Equal("b=2", TextOf(await TakeAsync(feed.ReadAsync(0, stored), 1)));
+    }
+
+    [Theory]
+    [InlineData("later", HttpStatusCode.OK, "warning", "later than asked: its feed lacks any change from LSN 1 to")]
+    [InlineData("refuse", HttpStatusCode.Conflict, "error", "cannot begin at that LSN")]
+    public async Task A_slot_that_cannot_begin_where_it_was_asked_to_says_so(string rule, HttpStatusCode status, string field, string text)
+    {
+        await using var node = await ClusterNode.StartAsync(options =>
+        {
+            options.Settings["cluster.shards"] = "1";
+            options.Settings["cluster.slots.unavailable-start"] = rule;
+        });
+        await node.CallAsync("SET a 1");
+        string start = (await node.CallAsync("CLUSTER REPLSLOT CREATE 0 first"))!;
+        await node.CallAsync("SET b 2");
+        await Client.EventuallyAsync(async () => Assert.DoesNotContain("\"restartLsn\":1,", await SlotsOfAsync(node)));
+
+        foreach (string slot in (string[])["first", "late"])
+        {
+            using var late = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/{slot}?from=1"), null);
+            Assert.Equal(status, late.StatusCode);
+            Assert.Contains(text, (string?)JsonNode.Parse(await late.Content.ReadAsStringAsync())!["shards"]![0]![field]);
+        }
+
+        Assert.Equal(status == HttpStatusCode.OK, (await SlotsOfAsync(node)).Contains("\"late\"", StringComparison.Ordinal));
+        using var exact = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/exact?from={start}"), null);
+        Assert.Equal($$"""{"slot":"exact","shards":[{"shard":0,"restartLsn":{{start}}}]}""", await exact.Content.ReadAsStringAsync());
+        Assert.Equal("b=2", TextOf(await TakeAsync(node.Changes("exact").ReadAsync(), 1)));
+    }
+
+    private Task<string> SlotsOfAsync(ClusterNode node) => _http.GetStringAsync(new Uri(node.HttpAddress, "api/slots"));
 
     private static string TextOf(List<ChangeBatch> batches) => string.Join(' ', batches.SelectMany(batch => batch.Changes)
         .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}").Order());

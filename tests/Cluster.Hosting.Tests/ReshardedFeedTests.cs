@@ -101,6 +101,13 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         Assert.StartsWith("-SEALED", await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 late"));
         using var again = await _http.GetAsync("api/changes/audit?shard=0&after=1000000");
         Assert.Equal(HttpStatusCode.Gone, again.StatusCode);
+
+        // The parent lacks this slot, so it has given up every change.
+        long lsn = (long)lines.Single(line => line["key"] is not null)["lsn"]!;
+        using var passed = await _http.GetAsync($"api/changes/late?shard=0&after={lsn - 1}");
+        Assert.Equal(HttpStatusCode.Conflict, passed.StatusCode);
+        using var finished = await _http.GetAsync($"api/changes/late?shard=0&after={lsn}");
+        Assert.Contains("have ended", await finished.Content.ReadAsStringAsync());
     }
 
     [Fact]

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
 using Cluster.Storage;
+using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots.Changes;
 
@@ -35,8 +37,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     public bool IsWaitedFor(CommittedRecords piece) => piece.Length > SmallPieceBytesMax && Volatile.Read(ref _waiting) > 0;
 
     /// <summary>
-    /// Streams changes after the slot's position or <paramref name="after"/>, whichever is later. Ends by cancellation or with a
-    /// <see cref="ChangeFeedException"/>, also when a move has replaced the shard.
+    /// Streams changes after <paramref name="after"/>, or without it after the slot's position. Ends by cancellation or with a
+    /// <see cref="ChangeFeedException"/>, also when a move has replaced the shard, or the slot has passed a change that was asked for.
     /// </summary>
     public async IAsyncEnumerable<Change> ReadAsync(
         int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -50,29 +52,27 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
 
     /// <summary>
     /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered.
+    /// Invariant: the chunks follow each other without a gap, from the position on. A position before the slot's is harmless if only
+    /// records without changes lie between them. So the reading begins there too, and a <see cref="ChangeReader"/> refuses such a change.
     /// </summary>
     public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(
         int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        after = Lsn.Max(after, await PlaceOf(shard, slot, cancellation).ConfigureAwait(false));
+        var requested = after;
+        var place = await PlaceOf(shard, slot, cancellation).ConfigureAwait(false);
+        if (requested.IsNone) after = place ?? throw await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false);
         long seenAt = node.Time.GetTimestamp();
         // The first read does not wait, so the consumer of an idle shard gets an immediate response.
         for (var wait = TimeSpan.Zero; ;)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
-            if (records.Verdict == ReadVerdict.Unavailable) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
-            if (records.Verdict == ReadVerdict.Damaged)
-                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
-                    $"the log of shard {shard} is damaged after LSN {after.Value} on this node, and no replica has supplied "
-                    + $"an intact copy: see this node's log, and continue on another node"), isTransient: true);
-            if (records.Verdict == ReadVerdict.Released)
-                throw new ChangeFeedException(string.Create(CultureInfo.InvariantCulture,
-                    $"the log of shard {shard} begins with LSN {records.First.Value}, after the requested position: "
-                    + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false);
+            if (records.Verdict != ReadVerdict.Done) throw await FailureOfAsync(records, cancellation).ConfigureAwait(false);
+            records.SlotPosition = place ?? ReplicationSlotTable.Unheld;
             (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
             bool ends = after >= records.End;
             if (ends && records.Length == 0) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
             if (records.Length == 0 && wait > TimeSpan.Zero) await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
+            if (records.Commit < requested && wait > TimeSpan.Zero) throw AheadOfLog(records);
             if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
             yield return records;
             records.Dispose();
@@ -90,6 +90,30 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     /// <summary>Acknowledges all changes through the LSN and releases their log. Returns an error or null. Idempotent.</summary>
     public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
         (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
+
+    private async Task<ChangeFeedException> FailureOfAsync(CommittedRecords records, CancellationToken cancellation) =>
+        records.Verdict switch
+        {
+            ReadVerdict.Damaged => new(string.Create(CultureInfo.InvariantCulture,
+                $"the log of shard {records.Shard} is damaged after LSN {records.After.Value} on this node, and no replica has supplied "
+                + $"an intact copy: see this node's log, and continue on another node"), isTransient: true),
+            ReadVerdict.Released => new(string.Create(CultureInfo.InvariantCulture,
+                $"the log of shard {records.Shard} begins with LSN {records.First.Value}, after the requested position: "
+                + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false),
+            _ => await UnavailableAsync(records.Shard, cancellation).ConfigureAwait(false),
+        };
+
+    /// <summary>Waiting on would skip every change up to that position. A follower cannot tell this from its own lag.</summary>
+    private ChangeFeedException AheadOfLog(CommittedRecords records)
+    {
+        bool leads = node.Shards?.Directory[records.Shard].State == ShardState.Leading;
+        string advice = leads
+            ? "it belongs to another shard, or to the time before a restore or a recovery. Start again from a full copy"
+            : "this replica is behind, or the position belongs to another history. Continue on another node";
+        return new(string.Create(CultureInfo.InvariantCulture,
+            $"the position {records.After.Value} is after the last record of shard {records.Shard}, {records.Commit.Value}: {advice}"),
+            isTransient: !leads);
+    }
 
     /// <summary>Throws if this replica gets no new records. A sign of life waits for a leader, so an election ends no feed.</summary>
     private async Task CheckCurrentAsync(int shard, string slot, CancellationToken cancellation)
@@ -140,17 +164,17 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         }
     }
 
-    /// <summary>The last record that the slot does not need, as its leader knows it.</summary>
-    private async Task<Lsn> PlaceOf(int shard, string name, CancellationToken cancellation)
+    /// <summary>The last record that the slot does not need, as its leader knows it. Null if a sealed shard lacks the slot.</summary>
+    private async Task<Lsn?> PlaceOf(int shard, string name, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
-        if (SlotErrors.IsSealed(reply.Error)) throw await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false);
+        if (SlotErrors.IsSealed(reply.Error)) return null;
         if (reply.Error is { } error) throw ChangeFeedException.Of(error);
         return new Lsn(reply.Restart - 1);
     }
 
     /// <summary>Names the children only when the topology has the move's end. They are open then, and of no cancelled move.</summary>
-    private async Task<ChangeFeedException> EndOfAsync(int shard, Lsn through, CancellationToken cancellation)
+    internal async Task<ChangeFeedException> EndOfAsync(int shard, Lsn through, CancellationToken cancellation)
     {
         try
         {

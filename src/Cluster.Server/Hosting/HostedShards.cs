@@ -67,6 +67,7 @@ internal sealed class HostedShards : NodeShards
             SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
             BalanceLeadersAfter = settings.BalanceLeadersAfter,
             CommitLagMax = settings.CommitLagMax,
+            RefusesLateSlots = settings.RefusesLateSlots,
             FeedsWholeStrings = settings.FeedsWholeStrings,
         };
         Threads = storage.Threads with { Scripts = settings.Threads.PlanFor(shards).Scripts };

@@ -17,6 +17,7 @@ using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
 using Cluster.Server.Hosting.Network;
@@ -133,6 +134,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     /// <summary>Null until the shards run.</summary>
     public RespBackend? Backend => _resp?.Backend;
+
+    /// <summary>For a node that is ready.</summary>
+    internal RemoteChanges RemoteChanges => new(_resp!, _peers);
 
     /// <summary>The address advertised to clients, with the actual port.</summary>
     private string RespAddress

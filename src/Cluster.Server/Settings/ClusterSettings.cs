@@ -97,6 +97,8 @@ public sealed record ClusterSettings
     /// <summary>The default limits of archiver and consumer slots.</summary>
     public required ReplicationSlotLimits SlotLimits { get; init; }
 
+    internal bool RefusesLateSlots { get; init; }
+
     public required long FreeBytesLow { get; init; }
 
     public required long FreeBytesHigh { get; init; }

@@ -187,6 +187,7 @@ public static class SettingsLoader
             Routing = reader.Choice("cluster.routing", ("forward", Routing.Forward), ("redirect", Routing.Redirect)),
             Identity = reader.Choice("cluster.identity", ("cluster", Identity.Cluster), ("standalone", Identity.Standalone)),
             ReportsHeap = reader.Choice("cluster.used-memory", ("data", false), ("heap", true)),
+            RefusesLateSlots = reader.Choice("cluster.slots.unavailable-start", ("later", false), ("refuse", true)),
             FeedsWholeStrings = reader.Choice("cluster.feed-large-strings", ("value", true), ("length", false)),
             AllDatabases = reader.Switch("cluster.all-databases"),
             KeyScope = reader.Choice(

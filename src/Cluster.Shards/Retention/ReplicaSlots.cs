@@ -7,6 +7,7 @@ using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Slots;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Shards.Retention;
@@ -148,7 +149,7 @@ internal sealed class ReplicaSlots(
     {
         _ when !_leadership.CanAppend => new(SlotVerdict.NotLeader),
         _ when FeedSlots.Refusal(_store, context.IsChild, request) is { } refusal => new(refusal),
-        CreateSlot create => Create(create with { Restart = FeedSlots.RestartOf(_store, context.IsChild, create) }),
+        CreateSlot create => Create(create),
         AdvanceSlot advance => Advance(advance, now),
         DropSlot drop => Drop(drop),
         InvalidateSlot order => Invalidate(order, now),
@@ -162,18 +163,26 @@ internal sealed class ReplicaSlots(
         if (Table.Newest.Find(request.Name) is { } existing)
         {
             if (existing.Kind != request.Kind || existing.Limits != request.Limits) return new(SlotVerdict.NameTaken, existing);
+            if (!existing.IsValid) return new(SlotVerdict.Invalidated, existing);
+            if (RefusesStart(request, _keeper.Newest(existing).Restart)) return new(SlotVerdict.StartUnavailable);
             // Nothing changes, but the record proves leadership. A deposed leader could otherwise confirm a dropped slot.
-            return existing.IsValid ? RecordProgress(existing) : new(SlotVerdict.Invalidated, existing);
+            return RecordProgress(existing);
         }
 
         if (Table.Newest.Slots.Count(static slot => slot.Kind != ReplicationSlotKind.Replica) >= FeedSlots.ExternalMax)
             return new(SlotVerdict.TooManySlots);
-        var lsn = Append([SlotOperation.Create(request.Name, request.Kind, request.Restart, request.Limits)]);
+        var restart = FeedSlots.RestartOf(_store, context.IsChild, request);
+        if (RefusesStart(request, Lsn.Max(restart, Table.Newest.FloorAt(_store.LastLsn.Next)))) return new(SlotVerdict.StartUnavailable);
+        var lsn = Append([SlotOperation.Create(request.Name, request.Kind, restart, request.Limits)]);
         var slot = Table.Newest.Find(request.Name)!;
         context.Logger.Info("replication slot {Slot} created at LSN {Lsn}; it holds the log from LSN {RestartLsn}",
             request.Name, lsn.Value, slot.Restart.Value);
         return new(SlotVerdict.Done, slot, lsn);
     }
+
+    /// <summary>The archive asks for the first record and means the oldest one. It finds its gaps itself.</summary>
+    private bool RefusesStart(CreateSlot request, Lsn start) =>
+        context.Settings.RefusesLateSlots && request.Name != ArchiveSource.SlotName && !request.Restart.IsNone && start > request.Restart;
 
     private Outcome Advance(AdvanceSlot request, long now)
     {

@@ -33,6 +33,9 @@ public static class SlotErrors
             $"ERR '{name}' is the slot of a replica, which the shard advances and drops automatically; see CLUSTER REPLSLOT LIST",
         SlotVerdict.Sealed => string.Create(CultureInfo.InvariantCulture,
             $"SEALED shard {shard} has handed its keys and replication slots to other shards; see `cluster slot list`"),
+        SlotVerdict.StartUnavailable => string.Create(CultureInfo.InvariantCulture,
+            $"ERR replication slot '{name}' of shard {shard} cannot begin at that LSN: the log is no longer kept, or the slot exists and "
+            + $"has passed it. Leave out the LSN, and start from a full copy"),
         SlotVerdict.Moving => Moving,
         _ => "OK",
     };

@@ -74,6 +74,9 @@ public enum SlotVerdict : byte
 
     /// <summary>A move is about to open or seal the shard. Nothing was done; retry.</summary>
     Moving = 11,
+
+    /// <summary>The slot would begin after the record that was asked for. Nothing was done.</summary>
+    StartUnavailable = 12,
 }
 
 /// <param name="Slot">The slot's current state, or null.</param>

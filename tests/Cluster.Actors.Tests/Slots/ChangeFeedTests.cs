@@ -71,7 +71,25 @@ public sealed class ChangeFeedTests : TestKit
         Assert.Contains("reaches no leader", end.Message);
     }
 
-    private Task<List<Change>> ReadAsync() => _feed.ReadAsync(0, "audit").ToListAsync().AsTask();
+    [Theory]
+    [InlineData(ShardState.Leading, false)]
+    [InlineData(ShardState.Replicating, true)]
+    public async Task A_position_that_the_log_does_not_reach_ends_the_feed(ShardState state, bool isTransient)
+    {
+        _node.Shards!.Directory[0].State = state;
+        var reading = ReadAsync(after: new Lsn(100));
+        for (int read = 0; read < 2; read++)
+        {
+            var request = await ExpectMsgAsync<ReadRecords>();
+            LastSender.Tell(new CommittedRecords(0, ReadVerdict.Done, request.After, null) { Commit = new Lsn(7) }, TestActor);
+        }
+
+        var end = await Assert.ThrowsAsync<ChangeFeedException>(() => reading.WaitAsync(RemainingOrDefault));
+        Assert.Equal(isTransient, end.IsTransient);
+        Assert.Contains("the position 100 is after the last record of shard 0, 7", end.Message);
+    }
+
+    private Task<List<Change>> ReadAsync(Lsn after = default) => _feed.ReadAsync(0, "audit", after).ToListAsync().AsTask();
 
     private void Confirm(ShardQueue queue)
     {

@@ -53,7 +53,7 @@ internal static class SlotVerb
         };
         var from = new Option<long?>("--from")
         {
-            Description = "First record to retain, if every replica still has it. Default: the next record.",
+            Description = "First record to retain. A later start is a warning or an error. Default: the next record.",
             HelpName = "LSN",
         };
         var bytes = new Option<long?>("--max-bytes")
@@ -170,9 +170,10 @@ internal static class SlotVerb
         string text = string.Join('&', query.Where(part => part.Value is not null).Select(part => $"{part.Name}={part.Value}"));
         var done = await AskAsync<SlotOutcome>(method, node, $"/{Uri.EscapeDataString(name)}?{text}", cancellation).ConfigureAwait(false);
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
-        foreach (var (shard, error, restart) in done.Shards)
+        foreach (var (shard, error, restart, warning) in done.Shards)
         {
             bool wasAbsent = before.Any(row => row.Shard == shard && row.View == "leader" && row.Slots.All(slot => slot.Name != name));
+            if (warning is not null) errors.WriteLine($"shard {shard}: warning: {warning}");
             if (error is not null) errors.WriteLine($"shard {shard}: {error}");
             else if (restart is not null) output.WriteLine($"shard {shard}: {name} holds the log from LSN {restart} on");
             else output.WriteLine(wasAbsent ? $"shard {shard}: there is no {name}" : $"shard {shard}: {name} is dropped");

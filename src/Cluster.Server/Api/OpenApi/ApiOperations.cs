@@ -37,6 +37,7 @@ internal static class ApiOperations
         Text("value", "A value in UTF-8."), Text("valueBase64", "Any other value."), Number("valueBytes", "The size of an omitted value."),
         Number("expiresAt", "When the key expires."), Flag("more", "The record has further changes."),
         Number("upTo", "In place of a change: all up to this LSN was sent."), Text("error", "In place of a change: why the stream ends."),
+        Flag("transient", "With an error: a retry on this or another node may succeed."),
         new("children", "array", "With an error: a move has replaced the shard, and later changes are in these shards."),
         new("parents", "array", "With children: the shards to read to their ends before them."),
     ];

@@ -16,7 +16,7 @@ namespace Cluster.Server.Api.Slots;
 /// </summary>
 internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
 {
-    private const string Path = "/api/changes/";
+    public const string Path = "/api/changes/";
 
     /// <summary>Larger values are omitted. The consumer can read the key or raise ?maxValue.</summary>
     private const int ValueBytesMax = 1 << 20;
@@ -51,7 +51,8 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
             return;
         }
 
-        if (!backend.Directory[(int)shard].HasLocalReplica && Elsewhere((int)shard) is { } other)
+        if (!backend.Directory[(int)shard].HasLocalReplica && !context.IsLocalView()
+            && RemoteChanges.Sources(resp, (int)shard) is [{ Http: var other }, ..])
         {
             // A proxy that ends TLS says so in a header.
             bool isEncrypted = context.Request.IsHttps
@@ -93,7 +94,9 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
         {
             // The end is an error too, so that a consumer that knows nothing of moves does not wait for ever.
             bool hasEnded = e.Children.Count > 0;
-            byte[] line = ChangeJson.LineOf(hasEnded ? new { error = e.Message, e.Children, e.Parents } : new ApiError(e.Message));
+            byte[] line = ChangeJson.LineOf(hasEnded
+                ? new { error = e.Message, e.Children, e.Parents }
+                : new { error = e.Message, transient = e.IsTransient });
             if (!response.HasStarted)
             {
                 int status = hasEnded ? StatusCodes.Status410Gone
@@ -151,21 +154,6 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
 
         await writing.ConfigureAwait(false);
         lines.ResetWrittenCount();
-    }
-
-    /// <summary>The HTTP address of a node that has a replica of the shard.</summary>
-    private string? Elsewhere(int shard)
-    {
-        var topology = resp.Topology.Current;
-        foreach (var view in topology.Shards)
-        {
-            if (view.Shard != shard) continue;
-            foreach (var replica in view.Replicas)
-                if (replica.Node != resp.NodeId && topology.Find(replica.Node) is { Status: Cluster.Actors.Topology.NodeStatus.Up } node)
-                    return node.Http;
-        }
-
-        return null;
     }
 
     private static Task Fail(HttpContext context, int status, string text) =>

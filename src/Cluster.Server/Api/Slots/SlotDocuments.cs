@@ -64,5 +64,17 @@ internal sealed record SlotHistoryDocument(
 /// <summary>What each shard has made of a command for a slot.</summary>
 internal sealed record SlotOutcome(string Slot, SlotOutcome.ShardRow[] Shards)
 {
-    public sealed record ShardRow(int Shard, string? Error = null, long? RestartLsn = null);
+    /// <param name="Warning">The slot begins later than asked.</param>
+    public sealed record ShardRow(int Shard, string? Error = null, long? RestartLsn = null, string? Warning = null)
+    {
+        public static ShardRow Of(int shard, SlotCommand command, SlotReply reply)
+        {
+            bool isLate = command is { Kind: SlotCommandKind.Create, Lsn.IsNone: false } && reply.Restart > command.Lsn.Value;
+            string? warning = isLate
+                ? $"the slot begins at LSN {reply.Restart}, later than asked: its feed lacks any change from LSN {command.Lsn.Value} "
+                    + $"to {reply.Restart - 1}"
+                : null;
+            return new(shard, reply.Error, reply.Restart > 0 ? reply.Restart : null, warning);
+        }
+    }
 }

@@ -101,8 +101,7 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
         var replies = only < 0
             ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
             : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
-        var rows = Array.ConvertAll(
-            replies, row => new SlotOutcome.ShardRow(row.Shard, row.Reply.Error, row.Reply.Restart > 0 ? row.Reply.Restart : null));
+        var rows = Array.ConvertAll(replies, row => SlotOutcome.ShardRow.Of(row.Shard, command, row.Reply));
         await context.ReplyJsonAsync(new SlotOutcome(Name, rows), rows.All(row => row.Error is null) ? Status200OK : Status409Conflict)
             .ConfigureAwait(false);
     }

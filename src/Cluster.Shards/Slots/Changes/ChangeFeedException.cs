@@ -3,7 +3,10 @@ namespace Cluster.Actors.Slots.Changes;
 /// <summary>The feed cannot continue on this node. The message says what to do.</summary>
 public sealed class ChangeFeedException(string message, bool isTransient) : Exception(message)
 {
-    /// <summary>Whether a retry here or on another node may succeed. If false, the slot is lost, missing or at its end.</summary>
+    /// <summary>
+    /// Whether a retry here or on another node may succeed. If false, the slot is lost, missing or at its end, or the feed cannot
+    /// continue the position.
+    /// </summary>
     public bool IsTransient => isTransient;
 
     /// <summary>Not empty if a move has ended the shard's feed. Its changes were delivered, and later ones are in these.</summary>

@@ -17,7 +17,17 @@ public struct ChangeReader(CommittedRecords records, int? database = 0)
 
     private int _ofDatabasesRead;
 
+    /// <exception cref="ChangeFeedException">The slot has passed the change, or a swap has ended the feed of one database.</exception>
     public bool TryNext(out Change change)
+    {
+        if (!TryParseNext(out change)) return false;
+        if (change.Lsn > records.SlotPosition) return true;
+        throw new ChangeFeedException($"the replication slot has passed the change at LSN {change.Lsn} of shard {records.Shard}, which "
+            + "follows the requested position: start again from a full copy, or read without a position to skip to the slot's",
+            isTransient: false);
+    }
+
+    private bool TryParseNext(out Change change)
     {
         var bytes = records.Bytes;
         while (_record < bytes.Length)

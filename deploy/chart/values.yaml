@@ -15,11 +15,15 @@ image:
   # The names of Secrets.
   pullSecrets: []
 
-# true = clients see one Redis server. false = they see a Redis Cluster.
-standalone: true
+# The set of defaults. Write "0.5" for a new cluster. It then reads its users and cluster-wide settings from these values once, when it is
+# founded, and keeps them. Empty = no set: each node follows these values at every start.
+defaults: ""
 
-# The shards of a new cluster. Set it again after `cluster reshard`, because the shards divide the log's part of each volume.
-shards: 1
+# true or null = clients see one Redis server. false = they see a Redis Cluster.
+standalone: null
+
+# The shards of a new cluster; null = 1. Set it again after `cluster reshard`, because the shards divide the log's part of each volume.
+shards: null
 
 # Further settings of all nodes, in the syntax of hocon/reference.conf. They override those that the chart derives.
 # They are stored in a ConfigMap, so write a secret as ${VARIABLE}, and put the variable into environmentSecret.
@@ -93,7 +97,8 @@ archive:
   url: ""
   # A ReadWriteMany volume claim that runAsUser may write to.
   claim: ""
-  keepFor: 7d
+  # How long a state can be restored, such as 30d. null = 7d.
+  keepFor: null
   # The public age keys to encrypt to. Empty = no encryption.
   recipients: []
   # After a restore: the ids of the clusters that this one replaces.

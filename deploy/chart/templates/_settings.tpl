@@ -8,30 +8,42 @@ The log that one shard may retain, in MiB. Slots, the archive and absent replica
 Every node gets the same limit, which the smallest volume decides.
 */}}
 {{- define "cluster.retainedLog" -}}
+{{- $shards := .Values.shards | default 1 }}
 {{- $volume := include "cluster.mebibytes" .Values.voters.storage }}
 {{- if .Values.readers.count }}
 {{- $volume = min $volume (include "cluster.mebibytes" .Values.readers.storage) }}
 {{- end }}
 {{- /* Merges of a busy shard wait for up to 768 MiB of garbage (docs/operations/disks.md). */}}
-{{- if lt (div $volume .Values.shards) 2048 }}
-{{- fail (printf "storage: each shard needs 2Gi, so set at least %dGi" (mul 2 .Values.shards)) }}
+{{- if lt (div $volume $shards) 2048 }}
+{{- fail (printf "storage: each shard needs 2Gi, so set at least %dGi" (mul 2 $shards)) }}
 {{- end }}
-{{- div $volume (mul 4 .Values.shards) }}
+{{- div $volume (mul 4 $shards) }}
 {{- end }}
 
-{{/* The settings of a role. A change restarts its pods. Takes (list $ ROLE). */}}
+{{/*
+The settings of a role. A change restarts its pods. Takes (list $ ROLE).
+With a set of defaults, the chart adds no default of its own to what the set decides or the cluster stores.
+*/}}
 {{- define "cluster.settings" -}}
 {{- $root := first . }}
 {{- $role := last . }}
 {{- $values := $root.Values }}
 {{- $group := get $values (print $role "s") }}
+{{- $hasNoSet := not $values.defaults }}
 {{- $everywhere := ternary "::" "0.0.0.0" (default false $values.ipv6) }}
 {{- $log := include "cluster.retainedLog" $root -}}
 cluster {
+  {{- with $values.defaults }}
+  defaults = {{ quote . }}
+  {{- end }}
   role = {{ $role }}
   data-dir = "/var/lib/cluster/data"
-  shards = {{ $values.shards }}
-  identity = {{ ternary "standalone" "cluster" $values.standalone }}
+  {{- if or $hasNoSet $values.shards }}
+  shards = {{ $values.shards | default 1 }}
+  {{- end }}
+  {{- if or $hasNoSet (kindIs "bool" $values.standalone) }}
+  identity = {{ ternary "cluster" "standalone" (eq (toString $values.standalone) "false") }}
+  {{- end }}
   log-format = json
   memory-limit = {{ div (mul 9 (include "cluster.mebibytes" $group.memory)) 10 }}MiB
   wal-keep-bytes = {{ min 1024 $log }}MiB
@@ -41,18 +53,28 @@ cluster {
   resp.acl-file = "/etc/cluster-credentials/users.acl"
   resp.host = "{{ $everywhere }}"
   http.host = "{{ $everywhere }}"
+  {{- if $hasNoSet }}
   http.require-credentials = on
+  {{- end }}
   {{- if $values.tls.enabled }}
   tls.certificate = "/etc/cluster-tls/tls.crt"
   tls.key = "/etc/cluster-tls/tls.key"
   resp.tls = on
+  {{- if $hasNoSet }}
   http.require-tls = on
+  {{- end }}
   {{- end }}
   {{- with include "cluster.archiveUrl" $root }}
   archive.url = {{ quote . }}
-  archive.keep-for = {{ $values.archive.keepFor }}
+  {{- if or $hasNoSet $values.archive.keepFor }}
+  archive.keep-for = {{ $values.archive.keepFor | default "7d" }}
+  {{- end }}
+  {{- if or $hasNoSet $values.archive.recipients }}
   archive.recipients = {{ toJson $values.archive.recipients }}
+  {{- end }}
+  {{- if or $hasNoSet $values.archive.replaces }}
   archive.replaces = {{ toJson $values.archive.replaces }}
+  {{- end }}
   {{- end }}
   {{- if eq $role "reader" }}
   reader-databases = {{ toJson $group.databases }}

@@ -1,3 +1,5 @@
+using Cluster.Server.Redis.Steering;
+
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>A cluster whose nodes are processes on this machine.</summary>
@@ -13,7 +15,10 @@ public sealed class ClusterResource : Resource, IResourceWithConnectionString
     public string DataDirectory { get; internal set; }
 
     /// <summary>For StackExchange.Redis, and so for Aspire's Redis clients. It names all nodes.</summary>
-    public ReferenceExpression ConnectionStringExpression => Addresses("redis");
+    /// <remarks>With a set of defaults it also has the recommended timeouts.</remarks>
+    public ReferenceExpression ConnectionStringExpression => Settings.ContainsKey("cluster.defaults")
+        ? ReferenceExpression.Create($"{Addresses("redis")},{RecommendedConnection.StackExchangeOptions}")
+        : Addresses("redis");
 
     /// <summary>The nodes' HTTP ports as HOST:PORT, separated by commas. SQL and buckets are served there.</summary>
     public ReferenceExpression HttpAddresses => Addresses("http");

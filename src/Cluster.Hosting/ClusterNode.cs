@@ -77,7 +77,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     private ILogger Log => _logs.CreateLogger("node");
 
     /// <summary>It may be replaced until the node is ready.</summary>
-    private NodeHost? Host => _host;
+    internal NodeHost? Host => _host;
 
     private NodeEntry Self => Host?.Ready is { IsCompleted: true } ready
         ? ready.Result
@@ -116,7 +116,8 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         ArgumentException.ThrowIfNullOrEmpty(slot);
         _ = Self;
         var backend = Host!.Backend!;
-        return new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
+        var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
+        return Host.Settings.AllDatabases ? changes.OfAllDatabases() : changes;
     }
 
     /// <summary>

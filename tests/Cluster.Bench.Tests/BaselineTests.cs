@@ -1,5 +1,4 @@
 using Cluster.Bench.Compare.Servers;
-using Cluster.Scenarios.Harness;
 
 namespace Cluster.Bench.Tests;
 

@@ -13,6 +13,7 @@ public partial class MirrorTests
         ["Cluster.Journal.Embedded"] = "Cluster.Journal.Tests/Embedded",
         ["Cluster.Sqlite.Daemon"] = "Cluster.Node.Tests/Daemon",
         ["Cluster.Sqlite.EntityFrameworkCore"] = "Cluster.Sqlite.Client.Tests/EntityFrameworkCore",
+        ["Cluster.TestKit"] = "Cluster.Hosting.Tests/TestClusters",
         ["Cluster.Tool"] = "Cluster.Node.Tests",
     };
 

@@ -10,7 +10,6 @@ using Cluster.Actors.Dispatch;
 using Cluster.Buckets;
 using Cluster.Node.Tests.Support;
 using Cluster.Persistence;
-using Cluster.Scenarios.Harness;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Client;
 using Cluster.Storage.Archive.Stores;

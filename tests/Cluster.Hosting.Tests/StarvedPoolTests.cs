@@ -6,7 +6,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Node.Tests;
-using Cluster.Scenarios.Harness;
 using Cluster.Storage.Memory;
 using Xunit;
 

@@ -1,25 +1,27 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Health;
+using Cluster.TestKit;
 using StackExchange.Redis;
 using Xunit;
 
 namespace Cluster.Scenarios;
 
 /// <summary>What StackExchange.Redis makes of three nodes with the set of defaults.</summary>
+[Trait("Tier", "2")]
 public sealed class SteeringScenarios
 {
-    private static readonly string[] Settings =
-        ["cluster.defaults=0.5", "cluster.balance-leaders-after=0s", "cluster.resp.notify-keyspace-events=KEA"];
+    private const string Settings = "cluster { balance-leaders-after = 0s, resp.notify-keyspace-events = KEA }";
 
-    [Theory, Trait("Tier", "2")]
+    [Theory]
     [InlineData("resp2")]
     [InlineData("resp3")]
     public async Task A_client_has_the_leader_as_its_one_primary_and_gets_each_event_once_after_a_transfer_and_a_kill(string protocol)
     {
-        using var cluster = new ThreeNodes(Settings);
-        var nodes = await cluster.StartHealthyAsync();
-        await nodes[0].SendAsync("CLUSTER", "TRANSFER", "0", nodes[1].Name);
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var nodes = cluster.Nodes;
+        using var direct = Connect(nodes[0]);
+        await direct.AnswerAsync("CLUSTER", "TRANSFER", "0", nodes[1].Name);
         await using var all = await ConnectAsync(nodes, $"protocol={protocol}");
         await using var single = await ConnectAsync([nodes[0]], $"protocol={protocol}");
         await HasPrimaryAsync(all, nodes[1]);
@@ -27,19 +29,18 @@ public sealed class SteeringScenarios
         (await all.GetSubscriber().SubscribeAsync(RedisChannel.KeyEvent(KeyNotificationType.Set, 0)))
             .OnMessage(message => events.Enqueue(message.Message!));
 
-        await nodes[0].SendAsync("CLUSTER", "TRANSFER", "0", nodes[2].Name);
+        await direct.AnswerAsync("CLUSTER", "TRANSFER", "0", nodes[2].Name);
         await HasPrimaryAsync(all, nodes[2]);
         await GetsEachEventOnceAsync("moved");
         await nodes[2].KillAsync();
-        await cluster.IsLedByTheLivingAsync();
-        await HasPrimaryAsync(all, await cluster.LeaderOfMostAsync());
+        await HasPrimaryAsync(all, await cluster.LeaderAsync());
         await GetsEachEventOnceAsync("killed");
         Assert.True(await single.GetDatabase().StringSetAsync("single", 1));
 
         async Task GetsEachEventOnceAsync(string key)
         {
             await Poll.UntilAsync("the client is subscribed at one node", async () =>
-                await nodes[0].SendAsync("PUBLISH", "__keyevent@0__:set", "probe") is not "1" and var count ? count : null);
+                (await direct.AnswerAsync("PUBLISH", "__keyevent@0__:set", "probe")).Text is not "1" and var count ? count : null);
             await all.GetDatabase().StringSetAsync(key, 1);
             await all.GetDatabase().StringSetAsync(key + ":end", 1);
             await Poll.UntilAsync("the events arrive", () => events.Contains(key + ":end"));
@@ -47,38 +48,40 @@ public sealed class SteeringScenarios
         }
     }
 
-    [Fact, Trait("Tier", "3")]
+    [Fact]
     public async Task A_cut_off_node_sends_its_clients_away_and_still_answers_READONLY_ones_and_operators()
     {
-        using var cluster = new FaultyCluster(3, Settings);
-        var nodes = await cluster.StartHealthyAsync();
-        await nodes[0].SendAsync("CLUSTER", "TRANSFER", "0", nodes[0].Name);
-        await using var client = await ConnectAsync(nodes, "");
-        await client.GetDatabase().StringSetAsync("key", "before");
-        using RespClient stale = nodes[0].Connect(), blocked = nodes[0].Connect(), subscriber = nodes[0].Connect();
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        await using var client = await ConnectAsync(cluster.Nodes, "");
+        using RespClient stale = Connect(leader), blocked = Connect(leader), subscriber = Connect(leader);
+        await stale.AnswerAsync("SET", "key", "before");
         await stale.CallAsync("READONLY");
         await blocked.SendAsync([["BLPOP", "list", "0"]]);
         await subscriber.CallAsync("SUBSCRIBE", "news");
 
-        cluster.Network.Cut(CutKind.Silent, [0], [1, 2]);
+        leader.CutOff();
         await Assert.ThrowsAnyAsync<IOException>(() => subscriber.ReceiveAsync(1));
         await Assert.ThrowsAnyAsync<IOException>(() => blocked.ReceiveAsync(2));
         await Poll.UntilAsync("the client writes through the majority", async () =>
             (await Record.ExceptionAsync(() => client.GetDatabase().StringSetAsync("key", "after")))?.Message);
-        using var late = nodes[0].Connect();
+        using var late = Connect(leader);
         Assert.StartsWith("LOADING this node reaches no leader", (await late.CallAsync("PING")).Text);
         Assert.Contains("redis_version", (await late.CallAsync("INFO")).Text);
         Assert.Equal(("PONG", "before"), ((await stale.CallAsync("PING")).Text, (await stale.CallAsync("GET", "key")).Text));
 
-        cluster.Network.Heal();
+        leader.Heal();
         await Poll.UntilAsync("the node is back", async () => (await late.CallAsync("PING")).Text is not "PONG" and var no ? no : null);
     }
 
-    private static Task<ConnectionMultiplexer> ConnectAsync(Member[] nodes, string options) => ConnectionMultiplexer.ConnectAsync(
-        string.Join(',', nodes.Select(node => $"{node.Host.Address}:{node.RespPort}")) + $",abortConnect=false,{options}");
+    private static RespClient Connect(TestNode node) => RespClient.Connect(IPEndPoint.Parse(node.Endpoint).Port);
 
-    private static Task<TimeSpan> HasPrimaryAsync(ConnectionMultiplexer client, Member node) => Poll.UntilAsync(
+    /// <summary>With the library's own timeouts, which a busy machine meets.</summary>
+    private static Task<ConnectionMultiplexer> ConnectAsync(IEnumerable<TestNode> nodes, string options) =>
+        ConnectionMultiplexer.ConnectAsync($"{string.Join(',', nodes.Select(node => node.Endpoint))},abortConnect=false,{options}");
+
+    private static Task<TimeSpan> HasPrimaryAsync(ConnectionMultiplexer client, TestNode node) => Poll.UntilAsync(
         $"{node.Name} is the only primary",
         () => client.GetServers().Where(server => server is { IsConnected: true, IsReplica: false }).Select(server => $"{server.EndPoint}")
-            .SequenceEqual([$"{node.Host.Address}:{node.RespPort}"]));
+            .SequenceEqual([node.Endpoint]));
 }

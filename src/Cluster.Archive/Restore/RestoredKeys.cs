@@ -80,6 +80,30 @@ public static class RestoredKeys
         }
     }
 
+    /// <summary>The databases in which the shard has keys. The parameters are those of <see cref="Read"/>.</summary>
+    internal static List<int> DatabasesOf(
+        StorageEnvironment environment, string folder, RestoredShard shard, Guid cluster, CancellationToken cancellation)
+    {
+        var open = RestoringShard.Open(folder, shard.Shard, cluster, environment, isLasting: false, cancellation);
+        try
+        {
+            return [.. Enumerable.Range(0, DatabaseTable.Count).Where(database => HasKeys(open.Store, database))];
+        }
+        finally
+        {
+            open.Close();
+        }
+    }
+
+    private static bool HasKeys(ShardStore store, int database)
+    {
+        var found = new List<ValueLocation>();
+        ulong cursor = 0;
+        do cursor = store.ScanCommitted(cursor, KeysPerRound, found, store.Databases.CommittedSpaceOf(database));
+        while (cursor != 0 && found.Count == 0);
+        return found.Count > 0;
+    }
+
     /// <summary>Returns the length of the string.</summary>
     private static int ReadPages(ShardStore store, StringHead head, ref byte[] value)
     {

@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology;
+using Cluster.Server.Redis.Steering;
 using Cluster.Server.Resources;
 
 namespace Cluster.Node.Start;
@@ -22,6 +23,8 @@ internal sealed class StartGuide(StartFolder folder)
         [
             $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {node.Resp[..colon]} -p {node.Resp[(colon + 1)..]} "
                 + $"--user {user} --askpass",
+            $"StackExchange.Redis: {RecommendedConnection.ForStackExchange([InUrl(node.Resp), "OTHER-NODES"])},"
+                + "ssl=true,user=USER,password=PASSWORD",
             $"console: https://{InUrl(node.Http)}/",
             "add a node: run `cluster token` here, and `cluster start --listen HOST --join TOKEN` there",
         ];

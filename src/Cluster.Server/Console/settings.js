@@ -29,10 +29,16 @@ const settingCard = (title, settings, isStored) => settings.length > 0 && card(t
   ], 'wrap'],
 ]));
 
+/** @param {Record<string, string>} connections By library. */
+const connectionCard = connections => card('Connections', '', table('Connections', Object.entries(connections), [
+  ['Client', ([client]) => client],
+  ['Connection string', ([, text]) => text, 'mono wrap'],
+]));
+
 /** @param {AbortSignal} signal */
 async function content(signal) {
-  /** @type {{ defaults: string, settings: Setting[], users?: User[] }} */
-  const { defaults, settings, users } = await ask('config', {}, { signal });
+  /** @type {{ defaults: string, settings: Setting[], users?: User[], connections: Record<string, string> }} */
+  const { defaults, settings, users, connections } = await ask('config', {}, { signal });
   const isStored = defaults !== '';
   /** @param {Setting} row */
   const standsOut = row => row.value !== row.default || row.differing.length > 0;
@@ -40,6 +46,7 @@ async function content(signal) {
     isStored
       ? notice('good', prose(`The cluster has the defaults ${defaults}, and stores these settings. \`cluster config set\` changes them.`))
       : notice('warn', prose('Each node follows its own files. These are the values of this node. See `cluster config adopt --help`.')),
+    connectionCard(connections),
     userCard(users),
     settingCard('Chosen', settings.filter(standsOut), isStored),
     settingCard('Defaults', settings.filter(row => !standsOut(row)), isStored));

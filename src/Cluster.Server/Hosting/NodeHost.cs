@@ -125,6 +125,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Null until the ActorSystem runs.</summary>
     public NodeContext? Context => _node;
 
+    public ClusterSettings Settings => _settings;
+
     public NodeHealth Health => _health;
 
     public bool OffersHttps => _peers.Tls is not null;

@@ -1,3 +1,6 @@
+using Cluster.Storage;
+using Cluster.Storage.Platform;
+
 namespace Cluster.Server.Resources;
 
 /// <summary>
@@ -58,10 +61,10 @@ internal sealed class DiskProbe : IDisposable
         {
             using var file = File.OpenHandle(_path, FileMode.OpenOrCreate, FileAccess.Write);
             RandomAccess.Write(file, block, 0);
-            RandomAccess.FlushToDisk(file);
+            CurrentPlatform.Sync(file, _path);
             return null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StorageException)
         {
             return $"a write to the disk has failed: {e.Message}";
         }

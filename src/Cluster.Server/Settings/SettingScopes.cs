@@ -10,7 +10,7 @@ internal static class SettingScopes
         defaults identity shared-config routing key-scope used-memory all-databases drain-keeps-copies
         commit-policy fsync reads clock-drift-percent max-clock-skew write-timeout election-timeout commit-lag-max
         down-after replace-after keep-retired-shards moves-per-node balance-leaders-after disk-check-interval
-        slots.max-bytes slots.max-records slots.max-idle feed-large-strings maxmemory maxmemory-policy
+        slots.max-bytes slots.max-records slots.max-idle slots.unavailable-start feed-large-strings maxmemory maxmemory-policy
         archive.url archive.recipients archive.compress archive.rpo-target archive.segment-age archive.when-behind
         archive.max-behind-bytes archive.snapshot-interval archive.layered-snapshots archive.keep-for archive.keep-snapshots
         archive.replaces archive.test-restore-interval archive.heartbeat-interval

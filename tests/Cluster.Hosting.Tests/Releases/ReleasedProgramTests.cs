@@ -1,5 +1,4 @@
 using Cluster.Node.Tests;
-using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Hosting.Tests.Releases;

@@ -13,7 +13,7 @@ using static Cluster.Journal.Tests.Copy.SqlApplication;
 public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly string _folder = Path.Combine(Path.GetTempPath(), $"cluster-postgres-{Guid.NewGuid():N}");
-    private readonly int _port = Scenarios.Harness.Ports.TakeRange(1);
+    private readonly int _port = Ports.TakeRange(1);
 
     private string Connection => $"Host=127.0.0.1;Port={_port};Username=app;Database=postgres;Maximum Pool Size=20;Timeout=90";
 

@@ -114,7 +114,7 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
     [Fact]
     public async Task The_driver_of_SQL_Server_gets_as_far_as_the_network()
     {
-        string connection = $"Server=127.0.0.1,{Scenarios.Harness.Ports.TakeRange(1)};User Id=a;Connect Timeout=1;ConnectRetryCount=0";
+        string connection = $"Server=127.0.0.1,{Ports.TakeRange(1)};User Id=a;Connect Timeout=1;ConnectRetryCount=0";
         Assert.Contains("network-related", await shared.Node.JournalAsync(1, "migrate", "a", "--sqlserver", connection));
     }
 

@@ -13,7 +13,7 @@ public sealed class InstanceTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
     private readonly List<IHost> _hosts = [];
-    private readonly int _ports = Scenarios.Harness.Ports.TakeRange(5);
+    private readonly int _ports = Ports.TakeRange(5);
 
     public Task InitializeAsync() => Task.CompletedTask;
 

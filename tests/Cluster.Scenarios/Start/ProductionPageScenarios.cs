@@ -146,7 +146,7 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
     /// <summary>This process has no names for the machines, so it dials each address, and checks the certificate for that name.</summary>
     private async Task WriteWithTheLibraryAsync()
     {
-        var written = ConfigurationOptions.Parse(Regex.Match(Page, @"Parse\(""(.*)""\)").Groups[1].Value);
+        var written = ConfigurationOptions.Parse(Regex.Match(Page, @"Parse\(""(.*)""\s+\+ ""(.*)""\)").Result("$1$2"));
         foreach (var endpoint in written.EndPoints.Cast<System.Net.DnsEndPoint>())
         {
             var options = written.Clone();

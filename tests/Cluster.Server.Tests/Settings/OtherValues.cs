@@ -20,6 +20,7 @@ internal static class OtherValues
         ["fsync"] = ["always", "os"],
         ["reads"] = ["quorum", "lease"],
         ["feed-large-strings"] = ["value", "length"],
+        ["slots.unavailable-start"] = ["later", "refuse"],
         ["maxmemory"] = ["0", "1GiB"],
         ["maxmemory-policy"] = ["noeviction", "allkeys-lru"],
         ["archive.url"] = ["", Path.Combine(Path.GetTempPath(), "cluster-archive-that-no-node-may-use")],

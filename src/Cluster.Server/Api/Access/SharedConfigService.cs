@@ -40,7 +40,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
         Adopt(stored);
     }
 
-    /// <summary>Asked once the node knows the newest topology. If it returns false, the node starts again and serves nobody first.</summary>
+    /// <summary>Asked once the node knows the newest topology. After false, the node serves nobody until it starts again.</summary>
     public Func<bool> MayGoOn { private get; init; } = static () => true;
 
     /// <summary>Called before the node serves data.</summary>

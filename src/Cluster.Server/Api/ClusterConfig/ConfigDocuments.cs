@@ -5,6 +5,9 @@ namespace Cluster.Server.Api.ClusterConfig;
 /// <param name="Users">Only for a caller with all rights.</param>
 internal sealed record ConfigDocument(string Defaults, ConfigDocument.SettingRow[] Settings, ConfigDocument.UserRow[]? Users = null)
 {
+    /// <summary>The recommended connection strings, by client. They lack the credentials.</summary>
+    public IReadOnlyDictionary<string, string> Connections { get; init; } = new Dictionary<string, string>();
+
     /// <param name="Differing">The nodes that act on another value. Under a set, they take this one at their next start.</param>
     /// <param name="ChangedBy">The command, unless it is `cluster config set`.</param>
     public sealed record SettingRow(string Key, string Value, string Default, string[] Differing, string? ChangedBy = null);

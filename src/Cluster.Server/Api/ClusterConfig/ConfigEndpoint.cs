@@ -5,6 +5,7 @@ using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
@@ -46,7 +47,23 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
             setting.Key, setting.Value, defaults.ValueOf(setting.Key),
             [.. nodes.Where(node => node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value).Select(node => node.Name)],
             SettingScopes.OtherCommandFor(setting.Key)));
-        return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. resp.Access.All.Select(RowOf)] : null);
+        return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. resp.Access.All.Select(RowOf)] : null)
+        {
+            Connections = ConnectionsTo([.. resp.Topology.Current.Nodes.Where(node => !node.IsReader)], resp.Settings!.InForce.Settings),
+        };
+    }
+
+    private static Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
+    {
+        string http = string.Join(',', voters.Select(node => (settings.EnableSsl ? "https://" : "") + node.Http));
+        return new()
+        {
+            ["StackExchange.Redis"] =
+                RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp)) + (settings.RespTls ? ",ssl=true" : ""),
+            ["SQL"] = $"Nodes={http};Database=NAME",
+            ["buckets"] = http,
+            ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}" + (settings.RespTls ? ", tls = on" : ""),
+        };
     }
 
     private async Task<AdoptionDocument> AdoptAsync(ConsoleRequest request)

@@ -63,6 +63,7 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
             return;
         }
 
+        if (!context.Request.Query.ContainsKey("db") && resp.Settings?.InForce.Settings.AllDatabases == true) database = null;
         await StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database).ConfigureAwait(false);
     }
 

@@ -2,7 +2,7 @@ namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
 /// What ROLE and INFO say of primaries and replicas. Every voter is a primary, because it accepts writes and may lead. A reader is a
-/// replica of <see cref="TopologyView.Primary"/>. So is a voter for the clients that <see cref="Steering.ClientRoles"/> sends to the leader.
+/// replica of <see cref="TopologyView.Primary"/>. So is a voter to those that <see cref="Steering.ClientRoles"/> sends to the leader.
 /// </summary>
 internal static class RoleReplies
 {

@@ -9,7 +9,6 @@ using Cluster.Node.Verbs.Administration;
 using Cluster.Scenarios.Import;
 using Xunit;
 using Poll = Cluster.Scenarios.Harness.Poll;
-using Ports = Cluster.Scenarios.Harness.Ports;
 
 namespace Cluster.Node.Tests.Import.Source;
 

@@ -66,7 +66,7 @@ public sealed class DiagnoseTests
     public async Task A_node_without_the_route_is_called_an_older_release(bool isNode, int code, string expected)
     {
         using var folder = new TemporaryFolder();
-        int port = Scenarios.Harness.Ports.Take();
+        int port = Ports.Take();
         using var server = new HttpListener { Prefixes = { $"http://127.0.0.1:{port}/" } };
         server.Start();
         var output = new StringWriter();

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Cluster.Scenarios.Harness;
+namespace Cluster.TestKit;
 
 /// <summary>
 /// Allocates ports below the ephemeral range, so that a restarted node finds its port free. Test processes run side by side, so each

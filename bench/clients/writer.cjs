@@ -1,0 +1,29 @@
+// Like Writer.cs, with ioredis. Its arguments are the Sentinels' hosts.
+const Redis = require('ioredis');
+
+const redis = new Redis({
+  sentinels: process.argv.slice(2).map(host => ({ host, port: 26379 })), name: 'mymaster',
+  connectTimeout: 2000, socketTimeout: 2000, sentinelCommandTimeout: 1000,
+});
+redis.on('error', error => console.error(error.message));
+let ended = false;
+process.stdin.on('end', () => { ended = true; }).resume();
+
+async function main() {
+  const acknowledged = [];
+  for (let number = 1; !ended; number++) {
+    try {
+      await redis.sadd('ioredis', number);
+      acknowledged.push(String(number));
+      console.log('ioredis ok');
+    } catch (error) {
+      console.log(`ioredis failed ${error}`);
+    }
+    await new Promise(resolve => setTimeout(resolve, 20));
+  }
+  const stored = new Set(await redis.smembers('ioredis'));
+  console.log(`ioredis lost ${acknowledged.filter(number => !stored.has(number)).length}`);
+  redis.disconnect();
+}
+
+main();

@@ -1,0 +1,20 @@
+"""Like Writer.cs, with redis-py. Its arguments are the Sentinels' hosts."""
+import itertools
+import select
+import sys
+
+import redis
+
+sentinel = redis.Sentinel([(host, 26379) for host in sys.argv[1:]], sentinel_kwargs={"socket_timeout": 1})
+master = sentinel.master_for("mymaster", socket_timeout=2)
+acknowledged: set[int] = set()
+for number in itertools.count(1):
+    try:
+        master.sadd("redis-py", number)
+        acknowledged.add(number)
+        print("redis-py ok", flush=True)
+    except redis.RedisError as error:
+        print("redis-py failed", error, flush=True)
+    if select.select([sys.stdin], [], [], 0.02)[0]:
+        break
+print("redis-py lost", len(acknowledged - set(map(int, master.smembers("redis-py")))), flush=True)

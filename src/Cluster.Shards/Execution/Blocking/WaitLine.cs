@@ -27,6 +27,9 @@ internal sealed class WaitLine(KeyHash key, LineName name, int replicas = 0)
     /// <summary>The key has changed since a waiter last found nothing.</summary>
     public bool MayServe { get; set; }
 
+    /// <summary>Each of its waiters has a wake-up. So one that leaves causes no walk through the rest.</summary>
+    public bool HasWokenAll { get; set; }
+
     /// <summary>The waiters that were served since one last was not.</summary>
     public int Served { get; set; }
 

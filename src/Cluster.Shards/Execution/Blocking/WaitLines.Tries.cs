@@ -77,6 +77,7 @@ internal sealed partial class WaitLines : IWaitOrder
         waiter.ClearPreference();
         foreach (var line in waiter.Lines)
         {
+            line.HasWokenAll = false;
             // A pop may not have looked at the keys after the one that it has left to others.
             if (waiter.Preferred is null && !_yielded.Contains(line.Key))
             {

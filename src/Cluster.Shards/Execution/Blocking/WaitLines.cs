@@ -156,6 +156,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
             return;
         }
 
+        if (line.HasWokenAll) return;
         int turns = line.Turns;
         foreach (var waiter in line.Waiters)
         {
@@ -169,6 +170,8 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
 
             Wake(waiter);
         }
+
+        line.HasWokenAll = line.Name.Kind == WaitKind.Read;
     }
 
     /// <summary>The key has nothing for the line.</summary>

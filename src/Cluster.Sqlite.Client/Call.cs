@@ -15,7 +15,10 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
     private readonly long _start = Stopwatch.GetTimestamp();
     private int _pauseMillis;
 
-    public bool IsAsync => isAsync;
+    public bool IsAsync { get; private set; } = isAsync;
+
+    /// <summary>The connection of its transaction. Null for the shared ones.</summary>
+    public HttpClient? Lane { get; private set; }
 
     /// <summary>A query stops after its first row.</summary>
     public bool IsScalar { get; init; }
@@ -27,6 +30,8 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
 
     public bool HasTime => timeoutSeconds == 0 || Stopwatch.GetElapsedTime(_start).TotalSeconds < timeoutSeconds;
 
+    public TimeSpan TimeLeft => Limits is var (wait, _) ? TimeSpan.FromTicks(Math.Max(0, wait.Ticks)) : Timeout.InfiniteTimeSpan;
+
     public TimeSpan ReplyTimeout =>
         timeoutSeconds is 0 or > int.MaxValue / 1000 ? Timeout.InfiniteTimeSpan : TimeSpan.FromSeconds(timeoutSeconds) + Grace;
 
@@ -35,10 +40,20 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
         ? null
         : (TimeSpan.FromSeconds(timeoutSeconds) - Stopwatch.GetElapsedTime(_start), ReplyTimeout - ReplyTime);
 
+    public static Call InBackground() => new(isAsync: true, ConnectionSettings.DefaultTimeoutSeconds);
+
+    /// <summary>The rest of this call, for a thread that may block.</summary>
+    public Call Blocking(HttpClient? lane)
+    {
+        var rest = (Call)MemberwiseClone();
+        (rest.IsAsync, rest.Lane) = (false, lane);
+        return rest;
+    }
+
     /// <summary>Before another attempt. The first pause is empty.</summary>
     public async Task PauseAsync()
     {
-        if (isAsync) await Task.Delay(_pauseMillis, cancellation).ConfigureAwait(false);
+        if (IsAsync) await Task.Delay(_pauseMillis, cancellation).ConfigureAwait(false);
         else Thread.Sleep(_pauseMillis);
         _pauseMillis = Math.Clamp(_pauseMillis * 2, 10, 500);
     }

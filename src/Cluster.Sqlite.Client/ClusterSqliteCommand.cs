@@ -8,9 +8,8 @@ namespace Cluster.Sqlite.Client;
 /// <summary>One or more statements with the parameters of Microsoft.Data.Sqlite. All have run when an Execute method returns.</summary>
 public sealed class ClusterSqliteCommand : DbCommand
 {
+    private readonly Execution _execution = new();
     private ClusterSqliteConnection? _connection;
-    private volatile CancellationTokenSource? _running;
-    private ResultReader? _reader;
     private int? _timeout;
 
     public ClusterSqliteCommand()
@@ -43,10 +42,10 @@ public sealed class ClusterSqliteCommand : DbCommand
 
     public override UpdateRowSource UpdatedRowSource { get; set; }
 
-    public new SqliteParameterCollection Parameters { get; } = new ParameterCollection();
+    public new SqliteParameterCollection Parameters { get; } = Execution.NewParameters();
 
     /// <summary>Whether the replica file on this machine answered the last execution.</summary>
-    public bool WasLocal { get; private set; }
+    public bool WasLocal => _execution.WasLocal;
 
     protected override DbConnection? DbConnection { get => _connection; set => _connection = (ClusterSqliteConnection?)value; }
 
@@ -54,27 +53,24 @@ public sealed class ClusterSqliteCommand : DbCommand
 
     protected override DbTransaction? DbTransaction { get; set; }
 
-    private ClusterSqliteConnection OpenConnection =>
-        _connection is { State: ConnectionState.Open } ? _connection : throw new InvalidOperationException("The connection is not open.");
-
-    /// <summary>Ends the wait, and an open transaction. A write outside a transaction may still commit.</summary>
-    public override void Cancel() => _running?.Cancel();
+    /// <summary>Interrupts the statement, and ends an open transaction. A write outside a transaction may still commit.</summary>
+    public override void Cancel() => _execution.Cancel();
 
     /// <summary>Only checks the connection. Statements are prepared where they run.</summary>
-    public override void Prepare() => _ = OpenConnection;
+    public override void Prepare() => Execution.CheckOpen(_connection);
 
     public new SqliteParameter CreateParameter() => new();
 
-    public override int ExecuteNonQuery() => Changes(ExecuteReader());
+    public override int ExecuteNonQuery() => Execution.Changes(ExecuteReader());
 
     public override async Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken) =>
-        Changes(await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false));
+        Execution.Changes(await ExecuteReaderAsync(cancellationToken).ConfigureAwait(false));
 
     public override object? ExecuteScalar() =>
-        FirstValue(RunAsync(default, isAsync: false, CancellationToken.None, isScalar: true).GetAwaiter().GetResult());
+        Execution.FirstValue(RunAsync(default, isAsync: false, CancellationToken.None, isScalar: true).GetAwaiter().GetResult());
 
     public override async Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken) =>
-        FirstValue(await RunAsync(default, isAsync: true, cancellationToken, isScalar: true).ConfigureAwait(false));
+        Execution.FirstValue(await RunAsync(default, isAsync: true, cancellationToken, isScalar: true).ConfigureAwait(false));
 
     protected override DbParameter CreateDbParameter() => CreateParameter();
 
@@ -87,68 +83,15 @@ public sealed class ClusterSqliteCommand : DbCommand
     /// <summary>As on a file, its reader gives up its snapshot. The rows stay readable.</summary>
     protected override void Dispose(bool disposing)
     {
-        if (disposing) _reader?.EndSnapshot();
+        if (disposing) _execution.End();
         base.Dispose(disposing);
-    }
-
-    private static int Changes(DbDataReader reader)
-    {
-        using (reader) return reader.RecordsAffected;
-    }
-
-    private static object? FirstValue(DbDataReader reader)
-    {
-        using (reader) return reader.Read() ? reader.GetValue(0) : null;
     }
 
     private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation, bool isScalar = false)
     {
-        var connection = OpenConnection;
-        if (Transaction != connection.Transaction)
-            throw new InvalidOperationException("The command's Transaction must be the open transaction of its connection.");
-        connection.Transaction?.CheckOpen();
-        var statements = SqlText.Split(CommandText);
-        Bind(statements);
-
-        // Never disposed, so that Cancel is safe at any time. It has no timer and no handle.
-        var running = _running = new();
-        var session = connection.Session;
-        using var link = cancellation.Register(running.Cancel);
-        try
-        {
-            var call = new Call(isAsync, session.Timeout(CommandTimeout), running.Token) { IsScalar = isScalar };
-            var results = await session.ExecuteAsync(statements, call).ConfigureAwait(false);
-            WasLocal = results is [{ IsLocal: true }, ..];
-            return _reader = new ResultReader(results, connection, behavior.HasFlag(CommandBehavior.CloseConnection)).BeginSnapshot();
-        }
-        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
-        {
-            throw new TaskCanceledException(null, null, cancellation);
-        }
-        finally
-        {
-            session.EndReader(null);
-        }
+        var connection = Execution.CheckReady(_connection, Transaction);
+        var statements = Execution.Bind(CommandText, Parameters);
+        return await _execution.RunAsync(connection, statements, CommandTimeout, behavior, isAsync, isScalar, cancellation)
+            .ConfigureAwait(false);
     }
-
-    private void Bind(Statement[] statements)
-    {
-        var given = Parameters.Cast<SqliteParameter>().ToLookup(parameter => parameter.ParameterName);
-        if (given.Contains("")) throw new InvalidOperationException("Each parameter needs a name.");
-        foreach (var statement in statements)
-        {
-            foreach (string name in statement.Arguments.Keys.ToArray())
-            {
-                statement.Arguments[name] = (SqliteParameter[])[.. given[name], .. given[name[1..]]] switch
-                {
-                    [var parameter] => StoredValues.Of(parameter),
-                    [] when statement.Verb == "EXPLAIN" => DBNull.Value,
-                    [] => throw new InvalidOperationException($"The command lacks the parameter {name}."),
-                    _ => throw new InvalidOperationException($"The command has the parameter {name} more than once."),
-                };
-            }
-        }
-    }
-
-    private sealed class ParameterCollection : SqliteParameterCollection;
 }

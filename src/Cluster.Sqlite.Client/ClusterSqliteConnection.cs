@@ -8,7 +8,8 @@ namespace Cluster.Sqlite.Client;
 /// <summary>
 /// A connection to a SQLite database in a cluster, such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.
 /// Opening it contacts no node, and it outlives failovers. Its pragmas, counters and temporary tables last until it is disposed.
-/// Its pragmas and counters then go to a later connection, as in a file's pool. One thread uses it at a time.
+/// Its counters and pragmas then go to a later connection, as in a file's pool, except those that switch off integrity checks.
+/// One thread uses it at a time.
 /// </summary>
 public sealed class ClusterSqliteConnection : DbConnection
 {
@@ -53,6 +54,8 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     public override ConnectionState State => _isOpen ? ConnectionState.Open : ConnectionState.Closed;
 
+    public override bool CanCreateBatch => true;
+
     internal RemoteDatabase Remote => _database ?? throw new InvalidOperationException("The connection has no connection string.");
 
     internal Session Session => _isOpen ? _session! : throw new InvalidOperationException("The connection is not open.");
@@ -84,6 +87,7 @@ public sealed class ClusterSqliteConnection : DbConnection
         finally
         {
             (_isOpen, Transaction) = (false, null);
+            if (_database?.Settings.ActsAs030 == true) EndSession();
             _session?.Close();
             OnStateChange(new(ConnectionState.Open, ConnectionState.Closed));
         }
@@ -136,6 +140,8 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     protected override DbCommand CreateDbCommand() => CreateCommand();
 
+    protected override DbBatch CreateDbBatch() => new ClusterSqliteBatch(this, Transaction);
+
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
         BeginAsync(isolationLevel, deferred: false, isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
 
@@ -158,8 +164,8 @@ public sealed class ClusterSqliteConnection : DbConnection
     {
         if (level is IsolationLevel.Chaos or IsolationLevel.Snapshot) throw new ArgumentException($"SQLite lacks the level {level}.");
         if (Transaction is not null) throw new InvalidOperationException("The connection has a transaction already. Use a savepoint.");
-        string sql = deferred || level == IsolationLevel.ReadUncommitted ? "BEGIN" : "BEGIN IMMEDIATE";
-        await RunAsync(sql, isAsync, cancellation).ConfigureAwait(false);
+        deferred |= level == IsolationLevel.ReadUncommitted && !Remote.Settings.ActsAs030;
+        await RunAsync(deferred ? "BEGIN" : "BEGIN IMMEDIATE", isAsync, cancellation).ConfigureAwait(false);
         return Transaction = new(this);
     }
 }

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Microsoft.Data.Sqlite;
 using static SQLitePCL.raw;
 
@@ -18,6 +19,18 @@ public sealed class ClusterSqliteException : SqliteException
     internal bool IsMissingDatabase { get; private init; }
 
     internal bool IsStreamExpired { get; private init; }
+
+    internal bool IsSnapshotLost { get; init; }
+
+    /// <summary>The results of the statements before the one that failed. Null unless a statement failed.</summary>
+    internal List<StatementResult>? Earlier { get; set; }
+
+    internal DbBatchCommand? FailedCommand { get; set; }
+
+    protected override DbBatchCommand? DbBatchCommand => FailedCommand;
+
+    internal static ClusterSqliteException SnapshotLost() =>
+        new("The statements of a split query could not keep one snapshot.", SQLITE_BUSY_SNAPSHOT) { IsSnapshotLost = true };
 
     internal static ClusterSqliteException NotCommitted(string cause, bool isStreamExpired = false) =>
         new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsStreamExpired = isStreamExpired };

@@ -12,9 +12,15 @@ public sealed class ClusterSqliteFactory : DbProviderFactory
     {
     }
 
+    public override bool CanCreateBatch => true;
+
     public override DbConnection CreateConnection() => new ClusterSqliteConnection();
 
     public override DbCommand CreateCommand() => new ClusterSqliteCommand();
+
+    public override DbBatch CreateBatch() => new ClusterSqliteBatch();
+
+    public override DbBatchCommand CreateBatchCommand() => new ClusterSqliteBatchCommand();
 
     public override DbParameter CreateParameter() => new SqliteParameter();
 

@@ -38,6 +38,12 @@ internal sealed class ConnectionSettings
         Pooling = Flag("Pooling") ?? true;
         Create = Flag("Create") ?? false;
         StrictReaders = Flag("Strict Readers") ?? false;
+        ActsAs030 = Take("Compatibility") switch
+        {
+            null => false,
+            "0.3" or "0.3.0" => true,
+            _ => throw Invalid("needs 0.3 for Compatibility, or no such key"),
+        };
 
         if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
         if (Nodes.Length == 0 || Database.Trim('.') == "") throw Invalid("needs Nodes and Database, as in Nodes=host:8379;Database=app");
@@ -68,6 +74,9 @@ internal sealed class ConnectionSettings
     public bool Create { get; }
 
     public bool StrictReaders { get; }
+
+    /// <summary>Closing ends the session, each transaction that is not deferred takes the write lock, and results report no keys.</summary>
+    public bool ActsAs030 { get; }
 
     private static Uri Address(string text)
     {

@@ -27,15 +27,16 @@ internal sealed record PipelineReply(
     string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool? IsResting,
     string? Snapshot);
 
+/// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
+internal readonly record struct SessionFields(bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts);
+
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
 {
     // It loads SQLite, which knows the time zone.
     static Hrana() => RuntimeHelpers.RunClassConstructor(typeof(Microsoft.Data.Sqlite.SqliteConnection).TypeHandle);
 
-    public static ReadOnlyMemory<byte> Write(
-        string? baton, Statement[] statements, bool closes, Call call, bool switchesKeys = false, bool holds = false,
-        string? snapshot = null)
+    public static ReadOnlyMemory<byte> Write(string? baton, Statement[] statements, bool closes, Call call, SessionFields fields = default)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(buffer, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
@@ -44,9 +45,12 @@ internal static class Hrana
         json.WriteStartObject("session");
         json.WriteBase64String("zone", ZoneTable.Local);
         if (call.IsScalar) json.WriteBoolean("is_scalar", true);
-        if (switchesKeys) json.WriteBoolean("switches_keys", true);
-        if (holds) json.WriteBoolean("holds", true);
-        if (holds) json.WriteString("snapshot", snapshot);
+        if (fields.SwitchesKeys) json.WriteBoolean("switches_keys", true);
+        if (fields.Holds) json.WriteBoolean("holds", true);
+        if (fields.Holds) json.WriteString("snapshot", fields.Snapshot);
+        if (fields.Releases) json.WriteBoolean("releases", true);
+        if (fields.Id is { } id) json.WriteString("id", id);
+        if (fields.Interrupts is { } interrupted) json.WriteString("interrupts", interrupted);
         if (call.Limits is var (wait, run))
         {
             json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));
@@ -196,7 +200,7 @@ internal static class Hrana
     private static ClusterSqliteException ReadError(JsonElement error)
     {
         int code = error.GetProperty("extended_code").GetInt32();
-        bool isTransient = (code & 0xff) == SQLITE_BUSY && error.Text("code") != "SNAPSHOT_LOST";
-        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient);
+        bool isLost = error.Text("code") == "SNAPSHOT_LOST", isTransient = (code & 0xff) == SQLITE_BUSY && !isLost;
+        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient) { IsSnapshotLost = isLost };
     }
 }

@@ -22,7 +22,13 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler
+    private readonly SslClientAuthenticationOptions _tls = Tls(settings);
+    private int _current;
+
+    private HttpClient Shared =>
+        field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
+
+    public SocketsHttpHandler NewHandler() => new()
     {
         UseProxy = false,
         UseCookies = false,
@@ -31,18 +37,14 @@ internal sealed class NodeClient(ConnectionSettings settings)
         // Shorter than a node's, which would otherwise close a connection under a request.
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
         PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-        SslOptions = Tls(settings),
-    })
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
+        SslOptions = _tls,
     };
-
-    private int _current;
 
     /// <param name="only">The node to ask. Null for the first that can be reached.</param>
     public async Task<T> SendAsync<T>(Request<T> request, Call call, CancellationToken abort, Uri? only = null)
     {
         var unreached = new List<(Uri Node, Exception Cause)>();
+        var http = call.Lane ?? Shared;
         var nodes = only is null ? settings.Nodes : [only];
         for (int next = Volatile.Read(ref _current); unreached.Count < nodes.Length; next++)
         {
@@ -62,8 +64,8 @@ internal sealed class NodeClient(ConnectionSettings settings)
             try
             {
                 using var response = call.IsAsync
-                    ? await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
-                    : _http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+                    ? await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
+                    : http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
                 if (response.StatusCode >= HttpStatusCode.InternalServerError) Leave(node);
                 var reply = await DownloadAsync(response, call, limit).ConfigureAwait(false);
                 return response.IsSuccessStatusCode ? request.Read(reply) : throw Refusal(node, response, reply, request.MayCommit);
@@ -147,7 +149,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         while (await watch.WaitForNextTickAsync().ConfigureAwait(false))
         {
             using var limit = new CancellationTokenSource(SilenceMax);
-            Task probe = _http.GetByteArrayAsync(new Uri(node, "health/live"), limit.Token);
+            Task probe = Shared.GetByteArrayAsync(new Uri(node, "health/live"), limit.Token);
             await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             // A refusal does not count: a node that is stopping still answers the requests that it has.
             if (probe.IsCanceled) await silence.CancelAsync().ConfigureAwait(false);

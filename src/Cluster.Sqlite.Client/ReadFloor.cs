@@ -8,6 +8,8 @@ internal sealed class ReadFloor
     private long _confirmedAt;
     private long _doubtedAt;
 
+    public Position? Newest => Volatile.Read(ref _position);
+
     /// <summary>Null unless it covers all commits of others that are older than this.</summary>
     public Position? Within(TimeSpan age)
     {

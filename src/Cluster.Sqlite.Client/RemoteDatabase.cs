@@ -10,6 +10,8 @@ internal sealed class RemoteDatabase
 
     private readonly NodeClient _nodes;
     private readonly ReplicaLocator _replica;
+    private readonly ReplicaPool _replicaPool;
+    private readonly SharedProbe _probe;
     private readonly ReadFloor _floor = new();
     private readonly ConcurrentStack<Session> _pool = new();
 
@@ -21,9 +23,14 @@ internal sealed class RemoteDatabase
         Settings = settings;
         _nodes = new(settings);
         _replica = new(_nodes, settings.Nodes);
+        _replicaPool = new(settings.Pooling);
+        _probe = new(ConfirmAsync, settings.TimeoutSeconds);
+        Lanes = new(_nodes.NewHandler);
     }
 
     public ConnectionSettings Settings { get; }
+
+    public WriteLanes Lanes { get; }
 
     public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
 
@@ -36,7 +43,7 @@ internal sealed class RemoteDatabase
     /// <summary>It holds nothing on a node, and there are never more than were in use at once.</summary>
     public void Return(Session session)
     {
-        if (Settings.Pooling) _pool.Push(session);
+        if (Settings is { Pooling: true, ActsAs030: false }) _pool.Push(session);
     }
 
     public async Task<PipelineReply> SendAsync(ReadOnlyMemory<byte> pipeline, bool mayCommit, Call call, CancellationToken abort)
@@ -56,13 +63,19 @@ internal sealed class RemoteDatabase
         }
     }
 
-    /// <summary>Null if the writer has to answer.</summary>
-    public async Task<List<StatementResult>?> TryReadLocallyAsync(Statement[] queries, Call call)
+    /// <summary>A connection to a replica file that is new enough. Null if the writer has to answer.</summary>
+    public async Task<ReplicaConnection?> TryOpenReplicaAsync(Call call)
     {
         if (!Settings.LocalReads || !_replica.IsFound()) return null;
-        var floor = _floor.Within(Settings.MaxStaleness) ?? await ConfirmAsync(call).ConfigureAwait(false);
-        string? path = floor is null ? null : await _replica.PathWithAsync(floor, call).ConfigureAwait(false);
-        return path is null ? null : ReplicaQuery.TryRun(path, floor!.Snapshot, queries, call);
+
+        // A file that lacks even what this process has seen is not worth the question to the writer.
+        if (_floor.Newest is { } seen && !_replica.Has(seen) && await _replica.FileWithAsync(seen, call).ConfigureAwait(false) is null)
+            return null;
+        var floor = _floor.Within(Settings.MaxStaleness) ?? await _probe.AskAsync(call).ConfigureAwait(false);
+        if (floor is null || await _replica.FileWithAsync(floor, call).ConfigureAwait(false) is not { } file) return null;
+        var connection = _replicaPool.Take(file);
+        connection.Snapshot = floor.Snapshot;
+        return connection;
     }
 
     public Task<bool> ExistsAsync(Call call) => IsThereAsync(() => ConfirmAsync(call), call);

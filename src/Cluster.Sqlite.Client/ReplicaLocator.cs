@@ -11,7 +11,11 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
     private const int PauseMillisMin = 100;
     private const int PauseMillisMax = 30_000;
 
+    /// <summary>While the file keeps falling behind, its node is asked this seldom.</summary>
+    private const int AskMillis = 100;
+
     private volatile Replica? _found;
+    private long _nextQuestion;
     private long _nextSearch;
     private int _pauseMillis = PauseMillisMin;
 
@@ -26,13 +30,18 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
     }
 
     /// <summary>Null if the file lacks that position. Asking the writer is quicker than waiting for it.</summary>
-    public async Task<string?> PathWithAsync(Position floor, Call call)
+    public async Task<ReplicaFile?> FileWithAsync(Position floor, Call call)
     {
         if (_found is not { } replica) return null;
-        if (replica.Has(floor) && replica.IsHere()) return replica.Path;
+        if (replica.Has(floor) && replica.IsHere()) return replica.File;
+        long now = Environment.TickCount64, due = Volatile.Read(ref _nextQuestion);
+        if (now < due || Interlocked.CompareExchange(ref _nextQuestion, now + AskMillis, due) != due) return null;
         var current = _found = await AskAsync(replica.Node, call.IsAsync, call.Cancellation).ConfigureAwait(false);
-        return current?.Has(floor) == true ? current.Path : null;
+        return current?.Has(floor) == true ? current.File : null;
     }
+
+    /// <summary>As far as is known, without a look at the file.</summary>
+    public bool Has(Position floor) => _found?.Has(floor) == true;
 
     private async Task SearchAsync()
     {
@@ -58,23 +67,28 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
         }
     }
 
-    private sealed record Replica(Uri Node, string? Path, string? Token, Position Position)
+    private sealed record Replica(Uri Node, ReplicaFile File, Position Position)
     {
-        public static Replica Read(Uri node, JsonElement status) => new(
-            node, status.Text("replicaPath"), status.Text("replicaToken"),
-            new(status.Text("id") ?? "", status.GetProperty("replicaTxid").GetInt64()));
+        public static Replica Read(Uri node, JsonElement status)
+        {
+            long? opening = status.TryGetProperty("replicaOpening", out var number) ? number.GetInt64() : null;
+            return new(
+                node, new(status.Text("replicaPath") ?? "", status.Text("replicaToken") ?? "", opening),
+                new(status.Text("id") ?? "", status.GetProperty("replicaTxid").GetInt64()));
+        }
 
         public bool Has(Position floor) => Position.DatabaseId == floor.DatabaseId && Position.Txid >= floor.Txid;
 
         public bool IsHere()
         {
             // Windows would contact the host of a UNC path, and a WAL cannot be shared over a network.
-            if (Path is null or ['\\' or '/', '\\' or '/', ..] || string.IsNullOrEmpty(Token)) return false;
+            if (File.Path is "" or ['\\' or '/', '\\' or '/', ..] || File.Token == "") return false;
             try
             {
-                using var file = File.Open(Path + ".token", FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+                const FileShare sharing = FileShare.ReadWrite | FileShare.Delete;
+                using var file = new FileStream(File.Path + ".token", FileMode.Open, FileAccess.Read, sharing);
                 using var reader = new StreamReader(file);
-                return reader.ReadToEnd() == Token;
+                return reader.ReadToEnd() == File.Token;
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {

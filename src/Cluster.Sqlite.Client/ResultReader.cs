@@ -5,11 +5,11 @@ using System.Data.Common;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>Reads results that have arrived whole, so no failover can interrupt it. Its session keeps its snapshot.</summary>
-internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteConnection connection, bool closesConnection) : DbDataReader
+internal sealed class ResultReader(
+    List<StatementResult> results, ClusterSqliteConnection connection, Session session, bool closesConnection) : DbDataReader
 {
     private readonly List<StatementResult> _sets = results.FindAll(result => result.Columns.Length > 0);
     private readonly Dictionary<int, Type> _seenTypes = [];
-    private readonly Session _session = connection.Session;
     private object? _snapshot;
     private (object Stored, object Value) _converted;
     private int _set;
@@ -26,8 +26,9 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
 
     public override bool HasRows => !_isClosed && First is not null;
 
-    public override int RecordsAffected =>
-        results.Exists(result => result.Changes is not null) ? int.CreateSaturating(results.Sum(result => result.Changes ?? 0)) : -1;
+    public override int RecordsAffected => ChangesOf(results);
+
+    public List<StatementResult> Results => results;
 
     private StatementResult? Current =>
         _isClosed ? throw new InvalidOperationException("The reader is closed.") : _set < _sets.Count ? _sets[_set] : null;
@@ -45,13 +46,13 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
     /// <summary>As on a file, it lasts from the start of a result until a Read finds no more rows.</summary>
     public ResultReader BeginSnapshot()
     {
-        if (Current?.Snapshot is { } name && connection.State == ConnectionState.Open) _snapshot = _session.BeginReader(name);
+        if (Current?.Snapshot is { } name && connection.State == ConnectionState.Open) _snapshot = session.BeginReader(name);
         return this;
     }
 
     public void EndSnapshot()
     {
-        if (Interlocked.Exchange(ref _snapshot, null) is { } reader) _session.EndReader(reader);
+        if (Interlocked.Exchange(ref _snapshot, null) is { } reader) session.EndReader(reader);
     }
 
     public override bool Read()
@@ -60,6 +61,11 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
         EndSnapshot();
         return false;
     }
+
+    public override Task<bool> ReadAsync(CancellationToken cancellationToken) => base.ReadAsync(UnlessWritten(cancellationToken));
+
+    public override Task<bool> NextResultAsync(CancellationToken cancellationToken) =>
+        base.NextResultAsync(UnlessWritten(cancellationToken));
 
     public override bool NextResult()
     {
@@ -157,9 +163,13 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
     public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
         CopyPart(ConvertOnce<string>(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
 
-    public override DataTable GetSchemaTable() => new SchemaTable(Set, connection).Build(GetDataTypeName);
+    public override DataTable GetSchemaTable() =>
+        new SchemaTable(Set, connection, reportsKeys: !session.Settings.ActsAs030).Build(GetDataTypeName);
 
     public static object Plain(object value) => value is RawText raw ? raw.Text : value;
+
+    public static int ChangesOf(IEnumerable<StatementResult> results) =>
+        results.Any(result => result.Changes is not null) ? int.CreateSaturating(results.Sum(result => result.Changes ?? 0)) : -1;
 
     private static T At<T>(T[] items, int ordinal) =>
         (uint)ordinal < items.Length ? items[ordinal] : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "No such column.");
@@ -172,6 +182,10 @@ internal sealed class ResultReader(List<StatementResult> results, ClusterSqliteC
         rest[..length].CopyTo(buffer.AsSpan(to));
         return length;
     }
+
+    /// <summary>A write may have committed already, so it is too late to report it as cancelled.</summary>
+    private CancellationToken UnlessWritten(CancellationToken cancellation) =>
+        cancellation.IsCancellationRequested && RecordsAffected >= 0 ? default : cancellation;
 
     /// <summary>For a value that is read in many parts.</summary>
     private T ConvertOnce<T>(int ordinal)

@@ -10,15 +10,22 @@ namespace Cluster.Sqlite.Client;
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
 /// I4. With Strict Readers, a statement under an open reader runs in the state of that reader's query and the connection's own commits,
 ///     or fails.
+/// I5. The queries of a shared snapshot see one state, or fail.
+/// I6. While a transaction has a lane, its requests and the code between them need no thread of the runtime's pool.
 /// </summary>
 internal sealed class Session(RemoteDatabase database) : IDisposable
 {
-    // The writer ends a transaction after 10 s without a request, which is how it learns that this process has died.
-    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
+    private const int QuickReplyMillis = 250;
+
+    private static readonly Statement KeysOn = Pragma("foreign_keys = 1"), KeysOff = Pragma("foreign_keys = 0");
+    private static readonly Statement ChecksOn = Pragma("ignore_check_constraints = 0");
 
     private readonly SessionState _state = new();
-    private readonly SemaphoreSlim _turn = new(1);
-    private Timer? _keepAlive;
+    private readonly Gate _turn = new(places: 1);
+    private readonly SessionSnapshot _snapshot = new(database);
+    private WriteLanes.Lane? _lane;
+    private long _sentAt;
+    private bool _isWatched;
     private string? _baton;
     private bool _isResting;
     private volatile bool _isOpen;
@@ -26,13 +33,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Settings that precede the next command.</summary>
     private Statement[] _unsent = [];
 
-    /// <summary>The readers that would keep a snapshot on a file, and the hash of the query that began it.</summary>
-    private readonly HashSet<object> _readers = [];
-    private int _outerQuery;
-    private volatile string? _snapshot;
-
-    /// <summary>Whether requests ask the writer to hold the snapshot, and whether it does.</summary>
-    private volatile bool _holds, _isHeld;
+    public ConnectionSettings Settings => database.Settings;
 
     public bool IsInTransaction => _state.IsInTransaction;
 
@@ -42,7 +43,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Lets PRAGMA foreign_keys act inside a transaction. Call <see cref="SetForeignKeys"/> after that has ended.</summary>
     public bool SwitchesKeys { get; set; }
 
-    private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary || _isHeld);
+    private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary || _snapshot.IsHeld);
 
     public void Open()
     {
@@ -57,18 +58,135 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         _ = InTurnAsync(() =>
         {
             _state.Close();
-            if (_baton is not null && !_isResting && !NeedsStream) Abandon(pending: null); // It has a place on a writer of 0.3.0.
+            Interlocked.Exchange(ref _lane, null)?.Dispose();
+            if (_baton is not null && !_isResting && !NeedsStream) Abandon(); // It has a place on a writer of 0.3.0.
         });
     }
 
-    public async Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
+    public Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
+    {
+        // I6. If a task ends just while its caller begins to await it, the caller continues in the pool's queue. So one of the provider's
+        // threads waits for a quick reply itself, and its caller finds the task complete.
+        bool waits = _lane is not null && OwnThreads.IsCurrent
+            && statements is [.., { Kind: not (StatementKind.Commit or StatementKind.Rollback) }];
+        var running = RunAsync(statements, call);
+        if (waits) Task.WaitAny([running], QuickReplyMillis);
+        return running;
+    }
+
+    /// <inheritdoc cref="SessionSnapshot.BeginReader"/>
+    public object BeginReader(string snapshot) => _snapshot.BeginReader(snapshot);
+
+    /// <param name="reader">Null after a command, which may have left none.</param>
+    public void EndReader(object? reader)
+    {
+        if (_snapshot.EndReader(reader) && !IsInTransaction) _ = ReleaseSnapshotAsync(); // A transaction's next request does that.
+    }
+
+    public void EndReaders()
+    {
+        _snapshot.ForgetReaders();
+        EndReader(null);
+    }
+
+    /// <summary>I5, for the commands until the result is disposed. A transaction has a snapshot of its own.</summary>
+    public SharedSnapshot ShareSnapshot(bool mayBeLocal) => _snapshot.Shared = new(this, mayBeLocal && !Settings.StrictReaders);
+
+    public void EndSharing()
+    {
+        _snapshot.Shared = null;
+        EndReader(null);
+    }
+
+    /// <summary>Between transactions. It cannot fail, so no error leaves a connection without its checks.</summary>
+    public void SetForeignKeys(bool isOn) => _ = InTurnAsync(() => SetLater(isOn ? KeysOn : KeysOff));
+
+    /// <summary>As on a file, the longer of a command's timeout and busy_timeout holds.</summary>
+    public int Timeout(int seconds) => seconds == 0 ? 0 : Math.Max(seconds, _state.BusySeconds);
+
+    /// <summary>Ends a transaction and temporary objects, switches the integrity checks on, and returns the rest to the pool.</summary>
+    public void Dispose() => _ = InTurnAsync(() =>
+    {
+        if (_baton is not null && !_isResting) Abandon();
+        _state.EndTransaction();
+        _state.AcceptLoss();
+        if (_state.HasSet(Statement.ForeignKeys)) SetLater(KeysOn);
+        if (_state.HasSet(Statement.IgnoreChecks)) SetLater(ChecksOn);
+        database.Return(this);
+    });
+
+    /// <summary>Any thread. It does not wait.</summary>
+    public void KeepStreamAlive()
+    {
+        if (_isOpen && NeedsStream && Environment.TickCount64 - _sentAt >= KeepAlive.IntervalMillis && _turn.TryEnter()) _ = PingAsync();
+    }
+
+    private static Statement Pragma(string text) => SqlText.Split("PRAGMA " + text)[0];
+
+    private void SetLater(Statement setting)
+    {
+        _unsent = [.. _unsent.Where(other => other.Pragma?.Name != setting.Pragma?.Name), setting];
+        _state.Ran([setting], isInTransaction: null);
+    }
+
+    private void LeaveTurn()
+    {
+        if (!IsInTransaction || _state.IsTransactionLost) Interlocked.Exchange(ref _lane, null)?.Dispose();
+        _turn.Leave();
+    }
+
+    /// <summary>An empty request, in a turn that the caller has taken. A failure is kept in the state for the next command.</summary>
+    private async Task PingAsync()
+    {
+        var call = Call.InBackground();
+        if (_lane is { } lane)
+        {
+            await OwnThreads.Enter();
+            call = call.Blocking(lane.Http);
+        }
+
+        if (NeedsStream) await ((Task)SendAsync([], call)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        LeaveTurn();
+    }
+
+    private async Task ReleaseSnapshotAsync()
+    {
+        await _turn.EnterAsync().ConfigureAwait(false);
+        if (_snapshot is { IsHeld: true, Holds: false }) await PingAsync().ConfigureAwait(false);
+        else LeaveTurn();
+    }
+
+    /// <summary>At once, or after a request in the background and before the next command.</summary>
+    private async Task InTurnAsync(Action change)
+    {
+        await _turn.EnterAsync().ConfigureAwait(false);
+        change();
+        LeaveTurn();
+    }
+
+    private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
     {
         if (statements.Length == 0) return [];
-        if (call.IsAsync) await _turn.WaitAsync(call.Cancellation).ConfigureAwait(false);
-        else _turn.Wait(call.Cancellation);
+        await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
+        bool hasLeftPool = false;
         try
         {
-            if (database.Settings.StrictReaders && !call.IsAside) ChooseSnapshot(statements, call);
+            // I6. A command that has its whole transaction keeps no lock while it waits for a thread.
+            if (IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit))
+            {
+                if (!IsInTransaction && Array.Exists(statements, statement => statement.BeginsWriting))
+                    _lane = await database.Lanes.QueueAsync(call).ConfigureAwait(false);
+                else if (Array.Exists(statements, statement => statement.Kind == StatementKind.Write))
+                    _lane ??= database.Lanes.TryTakeExtra();
+            }
+
+            if (_lane is { } lane)
+            {
+                hasLeftPool = call.IsAsync;
+                if (hasLeftPool) await OwnThreads.Enter();
+                call = call.Blocking(lane.Http);
+            }
+
             return await RepeatAsync(statements, call).ConfigureAwait(false);
         }
         catch (ClusterSqliteException error) when (error.IsTransient && statements is [{ Kind: StatementKind.Rollback }])
@@ -77,117 +195,31 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         finally
         {
-            if (NeedsStream) _keepAlive ??= new(KeepAlive, new WeakReference<Session>(this), KeepAliveInterval, KeepAliveInterval);
-            _turn.Release();
+            if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
+
+            // The application's code stays on that thread only until its transaction has ended.
+            bool returnsToPool = hasLeftPool && !IsInTransaction;
+            LeaveTurn();
+            if (returnsToPool) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
-    }
-
-    /// <summary>Returns the argument of <see cref="EndReader"/>.</summary>
-    public object BeginReader(string snapshot)
-    {
-        object reader = new();
-        lock (_readers)
-        {
-            if (_readers.Count == 0) _snapshot = snapshot;
-            _readers.Add(reader);
-        }
-
-        return reader;
-    }
-
-    /// <param name="reader">Null after a command, which may have left none.</param>
-    public void EndReader(object? reader)
-    {
-        lock (_readers)
-            if ((reader is not null && !_readers.Remove(reader)) || _readers.Count > 0) return;
-        _holds = false;
-        if (_isHeld && !IsInTransaction) _ = ReleaseSnapshotAsync(); // A transaction's next request does that.
-    }
-
-    public void EndReaders()
-    {
-        lock (_readers) _readers.Clear();
-        EndReader(null);
-    }
-
-    /// <summary>Between transactions. It cannot fail, so no error leaves a connection without its checks.</summary>
-    public void SetForeignKeys(bool isOn) => _ = InTurnAsync(() =>
-        _state.Ran(_unsent = SqlText.Split(isOn ? "PRAGMA foreign_keys = 1" : "PRAGMA foreign_keys = 0"), isInTransaction: null));
-
-    /// <summary>As on a file, the longer of a command's timeout and busy_timeout holds.</summary>
-    public int Timeout(int seconds) => seconds == 0 ? 0 : Math.Max(seconds, _state.BusySeconds);
-
-    /// <summary>Ends a transaction and temporary objects, and returns the rest to the pool.</summary>
-    public void Dispose() => _ = InTurnAsync(() =>
-    {
-        Interlocked.Exchange(ref _keepAlive, null)?.Dispose();
-        if (_baton is not null && !_isResting) Abandon(pending: null);
-        _state.EndTransaction();
-        _state.AcceptLoss();
-        database.Return(this);
-    });
-
-    // The reference is weak, so that a connection that the application has dropped stops holding the write lock.
-    private static void KeepAlive(object? reference)
-    {
-        if (((WeakReference<Session>)reference!).TryGetTarget(out var session) && session._turn.Wait(0)) _ = session.KeepAliveAsync();
-    }
-
-    private static Call InBackground() => new(isAsync: true, ConnectionSettings.DefaultTimeoutSeconds);
-
-    private async Task KeepAliveAsync()
-    {
-        // A failure is kept in the state, where the next command meets it.
-        if (_isOpen && NeedsStream) await ((Task)SendAsync([], InBackground())).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _turn.Release();
-    }
-
-    private async Task ReleaseSnapshotAsync()
-    {
-        await _turn.WaitAsync().ConfigureAwait(false);
-        if (_isHeld && !_holds) await ((Task)SendAsync([], InBackground())).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _turn.Release();
-    }
-
-    /// <summary>
-    /// I4. Most readers end before the next command, so the writer holds a snapshot only from that command on, which is too late if
-    /// another has committed. A query that has had such a command is therefore held from its start.
-    /// </summary>
-    private void ChooseSnapshot(Statement[] statements, Call call)
-    {
-        lock (_readers) _holds = _readers.Count > 0;
-        if (_holds)
-        {
-            database.AddOuterQuery(_outerQuery);
-            return;
-        }
-
-        (_snapshot, _outerQuery) = (null, statements[0].Sql.GetHashCode(StringComparison.Ordinal));
-        _holds = statements is [{ Kind: StatementKind.Query }] && !call.IsScalar && database.IsOuterQuery(_outerQuery);
-    }
-
-    /// <summary>At once, or after a request in the background and before the next command.</summary>
-    private async Task InTurnAsync(Action change)
-    {
-        await _turn.WaitAsync().ConfigureAwait(false);
-        change();
-        _turn.Release();
     }
 
     private async Task<List<StatementResult>> RepeatAsync(Statement[] statements, Call call)
     {
         bool wasInTransaction = IsInTransaction;
-        bool mayCreate = database.Settings.Create && !wasInTransaction;
+        bool mayCreate = Settings.Create && !wasInTransaction;
+        var shared = wasInTransaction || call.IsAside ? null : _snapshot.Shared;
+        if (!call.IsAside) _snapshot.Choose(statements, call, shared);
         while (true)
         {
             try
             {
                 call.Cancellation.ThrowIfCancellationRequested();
                 _state.Admit(statements); // I2, I3
-                var local = !_holds && _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere)
-                    ? await database.TryReadLocallyAsync(statements, call).ConfigureAwait(false)
-                    : null;
-                return local ?? await SendAsync(statements, call).ConfigureAwait(false);
+                var results = await TryReadLocallyAsync(statements, call, shared).ConfigureAwait(false)
+                    ?? await SendAsync(statements, call, shared).ConfigureAwait(false);
+                shared?.HasBegun = true;
+                return results;
             }
             catch (ClusterSqliteException error) when (error.IsTransient && !wasInTransaction && !IsInTransaction && call.HasTime)
             {
@@ -201,21 +233,72 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
     }
 
-    private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call)
+    /// <summary>Null if the writer has to answer.</summary>
+    private async Task<List<StatementResult>?> TryReadLocallyAsync(Statement[] statements, Call call, SharedSnapshot? shared)
+    {
+        bool runsAnywhere = _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere);
+        if (shared?.Replica is { } held) // I5
+            return (runsAnywhere ? held.TryRun(statements, call) : null) ?? throw ClusterSqliteException.SnapshotLost();
+        bool needsWriter = shared is null ? _snapshot.Holds : shared.HasBegun || !shared.MayBeLocal;
+        if (!runsAnywhere || needsWriter || await database.TryOpenReplicaAsync(call).ConfigureAwait(false) is not { } replica) return null;
+
+        // A connection that fails closes itself.
+        if (replica.TryRun(statements, call, holds: shared is not null) is not { } results) return null;
+        if (shared is null) replica.Dispose();
+        else shared.Replica = replica;
+        return results;
+    }
+
+    private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call, SharedSnapshot? shared = null)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
-        bool holds = _holds, closes = onlyReads && _baton is null && !holds;
-        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, SwitchesKeys, holds, _snapshot);
+        var fields = _snapshot.FieldsFor(shared) with { SwitchesKeys = SwitchesKeys };
+        var reply = await ExchangeAsync(settings, statements, fields, call).ConfigureAwait(false);
+        var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
+        var done = statements.Take(results.Count);
+        bool mayHaveCommitted = _state.MayCommit(done);
+        (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
+        _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
+        _snapshot.Follow(fields.Holds ? reply.Snapshot : null);
+        if (!_snapshot.IsHeld && _baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
+        if (_baton is null || reply.Results.Count < settings.Length) Abandon(); // I3
 
-        // A cancelled request that may hold the write lock goes on, because only its reply has the baton that frees the lock.
-        bool mayKeepLock = IsInTransaction || Array.Exists(statements, statement => statement.Verb is "BEGIN" or "SAVEPOINT");
-        var abort = !mayKeepLock || !call.IsAsync ? call.Cancellation : CancellationToken.None;
-        var pending = database.SendAsync(pipeline, _state.MayCommit(statements), call, abort);
-        PipelineReply reply;
+        // A writer of 0.3.0 refuses some settings. The application gets that error once.
+        if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_AUTH } && settings.ElementAtOrDefault(reply.Results.Count) is { } bad)
+            _state.Forget(bad);
+        if (results.Count < statements.Length)
+        {
+            if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_INTERRUPT }) call.Cancellation.ThrowIfCancellationRequested();
+            reply.Error?.Earlier = results;
+            throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
+                ? error
+                : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");
+        }
+
+        // I5. A writer of 0.3.0 knows no snapshots.
+        bool isUnheld = shared is { IsEnding: false } && !_snapshot.IsHeld && reply.IsResting is not null;
+        return isUnheld ? throw ClusterSqliteException.SnapshotLost() : results;
+    }
+
+    /// <summary>One request. After a failure or a cancellation, it gives up the stream unless that is certainly unchanged.</summary>
+    private async Task<PipelineReply> ExchangeAsync(Statement[] settings, Statement[] statements, SessionFields fields, Call call)
+    {
+        bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
+        bool hasTransaction = _state.HasTransactionDuring(statements);
+        using var interruption = hasTransaction || fields.Holds ? new Interruption(database, call.Cancellation) : null;
+        bool closes = onlyReads && _baton is null && !fields.Holds;
+        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, fields with { Id = interruption?.Id });
+        _sentAt = Environment.TickCount64;
         try
         {
-            reply = await pending.WaitAsync(call.Cancellation).ConfigureAwait(false);
+            var abort = interruption?.Abort ?? call.Cancellation;
+            var reply = await database.SendAsync(pipeline, _state.MayCommit(statements), call, abort).ConfigureAwait(false);
+
+            // A cancellation that comes after the commit has no effect.
+            bool isUnfinished = hasTransaction && (reply.IsInTransaction || reply.Error is not null);
+            if (!isUnfinished || !call.Cancellation.IsCancellationRequested) return reply;
+            (_baton, _isResting) = (reply.Baton, reply.IsResting == true);
+            throw new OperationCanceledException(call.Cancellation);
         }
         catch (Exception failure)
         {
@@ -225,44 +308,32 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
             // A commit may have ended the transaction, so no later error may say that it was rolled back (I1).
             if (_state.MayCommit(statements) || statements is [.., { Kind: StatementKind.Rollback }]) _state.EndTransaction();
-            Abandon(pending);
+            Abandon();
+            if (failure is OperationCanceledException) call.Cancellation.ThrowIfCancellationRequested();
             throw;
         }
-
-        var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
-        var done = statements.Take(results.Count);
-        bool mayHaveCommitted = _state.MayCommit(done);
-        (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
-        _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
-        _isHeld = holds && reply.Snapshot is not null;
-        if (_isHeld) _snapshot = reply.Snapshot;
-        else if (_baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
-        if (_baton is null || reply.Results.Count < settings.Length) Abandon(pending: null); // I3
-
-        // A writer of 0.3.0 refuses some settings. The application gets that error once.
-        if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_AUTH } && settings.ElementAtOrDefault(reply.Results.Count) is { } bad)
-            _state.Forget(bad);
-        if (results.Count == statements.Length) return results;
-        throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
-            ? error
-            : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");
     }
 
-    private void Abandon(Task<PipelineReply>? pending)
+    private void Abandon()
     {
         _state.LoseStream();
-        _ = ReleaseAsync(_isResting ? null : _baton, pending);
-        (_baton, _isResting, _isHeld) = (null, false, false);
+        if (_baton is not null && !_isResting) _ = ReleaseAsync(_baton, Interlocked.Exchange(ref _lane, null));
+        (_baton, _isResting) = (null, false);
+        _snapshot.Follow(held: null);
     }
 
     /// <summary>If this fails, the writer ends the stream at its idle limit.</summary>
-    private async Task ReleaseAsync(string? baton, Task<PipelineReply>? pending)
+    private async Task ReleaseAsync(string baton, WriteLanes.Lane? lane)
     {
-        await (pending ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (pending is { IsCompletedSuccessfully: true }) baton = pending.Result.Baton;
-        if (baton is null) return;
-        var call = InBackground();
+        var call = Call.InBackground();
+        if (lane is not null)
+        {
+            await OwnThreads.Enter();
+            call = call.Blocking(lane.Http);
+        }
+
         Task closing = database.SendAsync(Hrana.Write(baton, [], closes: true, call), false, call, CancellationToken.None);
         await closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lane?.Dispose();
     }
 }

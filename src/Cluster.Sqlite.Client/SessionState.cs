@@ -43,6 +43,12 @@ internal sealed class SessionState
         return false;
     }
 
+    /// <summary>Whether a transaction may be open while the statements run.</summary>
+    public bool HasTransactionDuring(Statement[] statements) =>
+        IsInTransaction || Array.Exists(statements, statement => statement.Verb is "BEGIN" or "SAVEPOINT");
+
+    public bool HasSet(string pragma) => _settings.ContainsKey(pragma);
+
     /// <summary>Refuses statements that would give a wrong result on a new stream.</summary>
     public void Admit(Statement[] statements)
     {

@@ -25,7 +25,7 @@ internal enum Counters
 /// <summary>One statement of a command, with what its words reveal.</summary>
 internal sealed class Statement
 {
-    public const string ForeignKeys = "FOREIGN_KEYS";
+    public const string ForeignKeys = "FOREIGN_KEYS", IgnoreChecks = "IGNORE_CHECK_CONSTRAINTS";
 
     /// <summary>The pragmas of a connection that change what its queries return.</summary>
     private static readonly HashSet<string> QuerySettings =
@@ -34,7 +34,7 @@ internal sealed class Statement
     /// <summary>All pragmas that belong to a connection.</summary>
     private static readonly HashSet<string> Settings =
     [
-        .. QuerySettings, ForeignKeys, "RECURSIVE_TRIGGERS", "IGNORE_CHECK_CONSTRAINTS", "LEGACY_ALTER_TABLE", "SECURE_DELETE",
+        .. QuerySettings, ForeignKeys, "RECURSIVE_TRIGGERS", IgnoreChecks, "LEGACY_ALTER_TABLE", "SECURE_DELETE",
         "ANALYSIS_LIMIT", "QUERY_ONLY", "MAX_PAGE_COUNT", "CELL_SIZE_CHECK", "COUNT_CHANGES", "READ_UNCOMMITTED", "BUSY_TIMEOUT",
         "CACHE_SIZE", "JOURNAL_SIZE_LIMIT", "MMAP_SIZE", "SYNCHRONOUS", "TEMP_STORE", "WAL_AUTOCHECKPOINT", "THREADS", "SOFT_HEAP_LIMIT",
         "FULLFSYNC", "CHECKPOINT_FULLFSYNC", "JOURNAL_MODE", "LOCKING_MODE",
@@ -63,6 +63,7 @@ internal sealed class Statement
             "RELEASE" => StatementKind.Release,
             _ => StatementKind.Write,
         };
+        BeginsWriting = tokens is ["BEGIN", "IMMEDIATE" or "EXCLUSIVE", ..];
         for (int i = 0; i < tokens.Count; i++)
         {
             var (token, next) = (tokens[i], i + 1 < tokens.Count ? tokens[i + 1] : "");
@@ -92,6 +93,9 @@ internal sealed class Statement
     public Counters Sets { get; }
 
     public bool CreatesTemporary { get; }
+
+    /// <summary>It begins a transaction, and takes the write lock at once.</summary>
+    public bool BeginsWriting { get; }
 
     /// <summary>A query that asks nothing about its own connection.</summary>
     public bool RunsAnywhere { get; }

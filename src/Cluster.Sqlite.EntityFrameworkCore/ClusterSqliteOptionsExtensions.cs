@@ -1,4 +1,6 @@
 using Cluster.Sqlite.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Query;
+using Microsoft.EntityFrameworkCore.Update;
 
 namespace Microsoft.EntityFrameworkCore;
 
@@ -32,6 +34,8 @@ public static class ClusterSqliteOptionsExtensions
     {
         options.UseSqlite(sqlite => sqlite.ExecutionStrategy(dependencies => new FailoverStrategy(dependencies)))
             .ReplaceService<IRelationalConnection, ContextConnection>()
+            .ReplaceService<IShapedQueryCompilingExpressionVisitorFactory, SplitQueryCompiler.Factory>()
+            .ReplaceService<IModificationCommandBatchFactory, SaveBatch.Factory>()
             .ReplaceService<IRelationalDatabaseCreator, DatabaseCreator>()
             .ReplaceService<IHistoryRepository, MigrationHistory>()
             .ReplaceService<IMigrationCommandExecutor, AtomicMigrationExecutor>()

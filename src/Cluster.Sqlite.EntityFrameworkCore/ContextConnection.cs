@@ -2,14 +2,29 @@ using System.Data.Common;
 
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
-internal sealed class ContextConnection(RelationalConnectionDependencies dependencies) : RelationalConnection(dependencies)
+internal sealed class ContextConnection(RelationalConnectionDependencies dependencies, RelationalCommandBuilderDependencies commands)
+    : RelationalConnection(dependencies)
 {
+    private IRelationalCommand? _spare;
+
     public ClusterSqliteConnection Client => (ClusterSqliteConnection)DbConnection;
 
     public static ContextConnection Of(DbContext context) => (ContextConnection)context.GetService<IRelationalConnection>();
 
     public Call StartCall(bool isAsync, CancellationToken cancellation = default) =>
         new(isAsync, CommandTimeout ?? Client.DefaultTimeout, cancellation);
+
+    public override IRelationalCommand RentCommand() => Interlocked.Exchange(ref _spare, null) ?? new QueryCommand(commands);
+
+    public override void ReturnCommand(IRelationalCommand command) => _spare ??= command as QueryCommand;
+
+    public QueryCommand NewCommand(IRelationalCommandTemplate template, SplitQuery? split)
+    {
+        var command = new QueryCommand(commands);
+        command.PopulateFrom(template);
+        command.Split = split;
+        return command;
+    }
 
     public async Task<IDbContextTransaction> BeginAsync(Call call) =>
         call.IsAsync ? await BeginTransactionAsync(call.Cancellation).ConfigureAwait(false) : BeginTransaction();

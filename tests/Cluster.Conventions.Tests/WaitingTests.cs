@@ -13,6 +13,7 @@ public class WaitingTests
         "Hold.cs", // the means
         "Fault.cs", "Nemesis.cs", "FailoverScenarios.cs", "FarReaderScenarios.cs", // how long a fault lasts
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured
+        "WriteLockTests.cs", // a transaction outlasts the writer's idle limit
         "ClockPromises.cs", // the wall clock passes the moment of a restore
         "ClusterNodes.cs", "DownedNodeTests.cs", "BrokenAssociationTests.cs", // a time in which Akka must do nothing
     ];

@@ -74,6 +74,8 @@ public sealed class ConnectionStringTests(TestNode node)
         {
             using var db = TestNode.Open($"{trusted};{credentials}");
             Assert.Equal(1, await db.ExecuteScalarAsync<int>("SELECT 1"));
+            await using var transaction = await db.BeginTransactionAsync();
+            Assert.Equal(1, db.Execute("CREATE TABLE t(v); INSERT INTO t VALUES(1)", transaction: transaction));
         }
 
         Assert.Contains("not trusted", Refusal(untrusted));

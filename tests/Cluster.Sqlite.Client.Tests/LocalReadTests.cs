@@ -51,6 +51,41 @@ public sealed class LocalReadTests(TestNode node)
         Assert.Equal((7L, false), Read(db));
     }
 
+    [Fact]
+    [Trait("Platform", "Linux")]
+    public async Task A_kept_connection_follows_the_schema_and_leaves_a_file_that_the_node_has_replaced()
+    {
+        using var db = await OpenLocalAsync("");
+        db.Execute("DROP TABLE t; CREATE TABLE t AS SELECT 0 AS other, 1 AS v");
+        await TestNode.UntilAsync(() => Read(db) is (1L, true));
+
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string path = (await http.GetFromJsonAsync<Status>(new Uri(node.Address, $"api/sqlite/{db.Database}")))!.ReplicaPath;
+        foreach (string suffix in (string[])["", "-wal", "-shm"]) File.Delete(path + suffix);
+        db.Execute("UPDATE t SET v = 2");
+        await TestNode.UntilAsync(() =>
+        {
+            var (value, wasLocal) = Read(db);
+            Assert.Equal(2L, value);
+            return wasLocal;
+        });
+    }
+
+    [Fact]
+    public async Task Concurrent_reads_share_the_question_to_the_writer()
+    {
+        using var relay = new Relay(node.Address);
+        using var first = await OpenLocalAsync(relay.Setting);
+        int before = relay.Pipelines;
+        Assert.All(await Task.WhenAll(Enumerable.Range(0, 100).Select(async _ =>
+        {
+            await using var db = TestNode.Open(_database + relay.Setting);
+            await using var command = new ClusterSqliteCommand("SELECT v FROM t", db);
+            return (await command.ExecuteScalarAsync(), command.WasLocal);
+        })), read => Assert.Equal((0L, true), read));
+        Assert.InRange(relay.Pipelines - before, 1, 99);
+    }
+
     private static (object? Value, bool WasLocal) Read(ClusterSqliteConnection db, string sql = "SELECT v FROM t")
     {
         using var command = new ClusterSqliteCommand(sql, db);

@@ -59,7 +59,7 @@ internal sealed class RandomCalls(int seed)
     private readonly Dictionary<DbConnection, DbTransaction> _transactions = [];
 
     /// <param name="args">The connection string, a folder, the first seed and the number of seeds.</param>
-    public static int Main(string[] args)
+    public static int Compare(string[] args)
     {
         int first = int.Parse(args[2], CultureInfo.InvariantCulture), count = int.Parse(args[3], CultureInfo.InvariantCulture);
         foreach (int seed in Enumerable.Range(first, count))

@@ -11,6 +11,7 @@ internal sealed class Relay : IDisposable
     private readonly int _target;
     private volatile Cut? _cut;
     private volatile bool _isDead;
+    private int _pipelines;
 
     public Relay(Uri node)
     {
@@ -22,6 +23,9 @@ internal sealed class Relay : IDisposable
 
     /// <summary>To append to a connection string.</summary>
     public string Setting { get; }
+
+    /// <summary>The requests with SQL so far.</summary>
+    public int Pipelines => Volatile.Read(ref _pipelines);
 
     public bool HasCut => _cut is null;
 
@@ -53,6 +57,7 @@ internal sealed class Relay : IDisposable
         bool dropsReply = false;
         await Task.WhenAny(CopyAsync(node, client, _ => !dropsReply), CopyAsync(client, node, request =>
         {
+            if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
             if (_cut is not { } cut || !request.Contains(cut.Text, StringComparison.Ordinal)) return !_isDead;
             _cut = null;
             return dropsReply = cut.IsDelivered;

@@ -45,14 +45,57 @@ public sealed class SessionTests(TestNode node, ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("", 0)]
-    [InlineData(";Pooling=false", 1)]
-    [InlineData(";Foreign Keys=true", 1)]
-    public void The_pool_hands_on_pragmas_but_no_transaction_or_temporary_table(string setting, int keys)
+    [InlineData("", 1, 1)]
+    [InlineData(";Pooling=false", 1, 0)]
+    [InlineData(";Foreign Keys=false", 0, 1)]
+    public void The_pool_hands_on_pragmas_but_no_transaction_temporary_table_or_lack_of_checks(string setting, int keys, int recurses)
     {
-        using (var first = TestNode.Open(_database + setting)) first.Execute("PRAGMA foreign_keys = 0; CREATE TEMP TABLE s(v); BEGIN");
-        using var next = TestNode.Open(_database + setting);
-        Assert.Equal(keys, next.ExecuteScalar<int>("CREATE TEMP TABLE s(v); BEGIN; PRAGMA foreign_keys"));
+        const string pragmas = "PRAGMA foreign_keys = 0; PRAGMA ignore_check_constraints = 1; PRAGMA recursive_triggers = 1";
+        const string query = "SELECT * FROM pragma_foreign_keys, pragma_ignore_check_constraints, pragma_recursive_triggers";
+        foreach (string rest in (string[])["", "; CREATE TEMP TABLE s(v); BEGIN"])
+        {
+            using (var first = TestNode.Open(_database + setting)) first.Execute(pragmas + rest);
+            using var next = TestNode.Open(_database + setting);
+            Assert.Equal((keys, 0, recurses), next.QuerySingle<(int, int, int)>($"CREATE TEMP TABLE s(v); BEGIN; {query}"));
+        }
+    }
+
+    [Fact]
+    public void With_the_compatibility_of_0_3_closing_ends_all_state_and_tables_have_no_keys()
+    {
+        using var db = new ClusterSqliteConnection(_database + ";Create=true;Compatibility=0.3");
+        db.Execute("CREATE TABLE t(id INTEGER PRIMARY KEY); PRAGMA recursive_triggers = 1; CREATE TEMP TABLE s(v)");
+        Assert.Equal(0, db.ExecuteScalar<int>("CREATE TEMP TABLE s(v); PRAGMA recursive_triggers"));
+        Assert.Throws<ClusterSqliteException>(() => db.Execute("BEGIN; INSERT INTO t VALUES(1), (1); COMMIT"));
+        db.Execute("INSERT INTO t VALUES(2)");
+        using var other = TestNode.Open(_database);
+        Assert.Equal([2], other.Query<int>("SELECT id FROM t"));
+
+        using var rows = new DataTable();
+        db.Open();
+        for (int round = 0; round < 2; round++) rows.Load(db.ExecuteReader("SELECT id FROM t"));
+        Assert.Equal((2, 0), (rows.Rows.Count, rows.PrimaryKey.Length));
+    }
+
+    [Fact]
+    public async Task A_write_that_commits_after_its_connection_was_closed_or_its_call_was_cancelled_reports_success()
+    {
+        using var db = TestNode.Open(_database);
+        db.Execute("CREATE TABLE t(v)");
+        db.Close();
+        int[] counts = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => db.ExecuteAsync("INSERT INTO t VALUES(1)")));
+        Assert.Equal([1, 1, 1, 1, 1], counts);
+        Assert.Equal(1, await InsertAndDispose());
+
+        await using var reader = await db.ExecuteReaderAsync("INSERT INTO t VALUES(3) RETURNING (SELECT sum(v) FROM t WHERE v < 3)");
+        Assert.True(await reader.ReadAsync(new CancellationToken(canceled: true)));
+        Assert.Equal(7, reader.GetInt32(0));
+
+        Task<int> InsertAndDispose()
+        {
+            using var other = TestNode.Open(_database);
+            return other.ExecuteAsync("INSERT INTO t VALUES(2)");
+        }
     }
 
     [Fact]

@@ -15,8 +15,6 @@ internal sealed class PipelineRun(
     /// <summary>Outlasts a checkpoint, also for a client that has no time left.</summary>
     private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(100);
 
-    private readonly long _clientWaitsUntil = Environment.TickCount64 + (session.WaitMs ?? uint.MaxValue);
-    private readonly long _clientDeadline = Environment.TickCount64 + (session.RunMs ?? uint.MaxValue);
     private long _deadline;
 
     /// <summary>The state that the client's open reader shows, or will show.</summary>
@@ -35,13 +33,26 @@ internal sealed class PipelineRun(
     /// <summary>The receipt of a resting baton that works once.</summary>
     public Guid? Baton { get; init; }
 
+    /// <summary>When the call arrived, and for how long it has waited for a seat since.</summary>
+    public required (long At, TimeSpan Waited) Arrival { get; init; }
+
+    public required WaitingSeat Seat { get; init; }
+
+    /// <summary>The client has cancelled its command, and still waits for the reply.</summary>
+    public required CancellationToken Interruption { get; init; }
+
     /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
     public uint? State { get; private set; }
 
     private FileStates States => writer.Sql.States;
 
-    private TimeSpan Wait => TimeSpan.FromMilliseconds(
-        Math.Min(limits.Wait.TotalMilliseconds, Math.Max(_clientWaitsUntil - Environment.TickCount64, WaitMin.TotalMilliseconds)));
+    private TimeSpan Wait => WaitOf(session, Arrival.At, limits.Wait - Arrival.Waited);
+
+    public static TimeSpan WaitOf(HranaSession session, long arrivedAt, TimeSpan limit)
+    {
+        long clientMillis = arrivedAt + (session.WaitMs ?? uint.MaxValue) - Environment.TickCount64;
+        return TimeSpan.FromMilliseconds(Math.Max(Math.Min(limit.TotalMilliseconds, clientMillis), WaitMin.TotalMilliseconds));
+    }
 
     public async Task<object?[]> RunAsync(HranaRequest[] requests)
     {
@@ -49,13 +60,15 @@ internal sealed class PipelineRun(
         if (!session.Holds || _snapshot is null || stream.Snapshot!.IsOverdue) stream.Snapshot!.Release();
         if (stream.Snapshot.IsHeld) State = stream.Snapshot.State;
         for (int i = 0; i < requests.Length; i++) outcomes[i] = await OutcomeAsync(requests[i]).ConfigureAwait(false);
+        if (session.Releases) stream.Snapshot?.Release();
         if (session.Holds && stream.Snapshot is not { IsHeld: true }) State = null;
         return outcomes;
     }
 
     /// <summary>Null while the statement may run. Any thread.</summary>
     public StatementException? Timeout() =>
-        SqlLimits.IsPast(_clientDeadline) ? TimeIsOver("the command's timeout")
+        Interruption.IsCancellationRequested ? Interrupted()
+        : SqlLimits.IsPast(Arrival.At + (session.RunMs ?? uint.MaxValue)) ? TimeIsOver("the command's timeout")
         : cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline)
             ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
             : null;
@@ -69,6 +82,8 @@ internal sealed class PipelineRun(
     }
 
     private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
+
+    private static StatementException Interrupted() => new(SQLITE_INTERRUPT, "the client has cancelled the command");
 
     private async ValueTask<object?> OutcomeAsync(HranaRequest request)
     {
@@ -252,9 +267,14 @@ internal sealed class PipelineRun(
 
     private async ValueTask TakeTurnAsync()
     {
-        bool hasTurn = await stream.TryTakeTurnAsync(Wait, cancellation).ConfigureAwait(false);
-        cancellation.ThrowIfCancellationRequested();
-        if (!hasTurn) throw Busy();
+        if (!stream.TryTakeTurn())
+        {
+            if (!Seat.TryTake() && !MayHaveCommitted) throw new NoSeatException();
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Interruption);
+            bool hasTurn = await stream.TryTakeTurnAsync(Wait, either.Token).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            if (!hasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
+        }
 
         // Otherwise the queue would never leave the write lock to the fence.
         if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
@@ -263,6 +283,7 @@ internal sealed class PipelineRun(
     private void StartClock()
     {
         cancellation.ThrowIfCancellationRequested();
+        if (Interruption.IsCancellationRequested) throw Interrupted();
         SqlThreads.PassOnNext();
         _deadline = Math.Min(SqlLimits.After(limits.Statement), stream.TransactionDeadline);
     }

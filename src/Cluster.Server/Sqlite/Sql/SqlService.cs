@@ -15,6 +15,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private readonly SqlLimits _limits = database.Settings.Limits;
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
     private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
+    private readonly SemaphoreSlim _seats = new(Math.Max(1, database.Settings.Limits.Streams / 2));
+    private readonly Interruptions _interruptions = new();
     private int _committing;
 
     public FileStates States => states;
@@ -29,7 +31,56 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     public async Task<SqlReply> RunAsync(SqlCall call, MemoryLease memory, CancellationToken aborted)
     {
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
+        var session = pipeline.Session ?? new();
+        if (session.Interrupts is { } other) _interruptions.Interrupt(call.User, other);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
+        using var seat = new WaitingSeat(_seats, mayRestart: pipeline.Baton is null || StreamState.IsResting(pipeline.Baton));
+        var (arrivedAt, interruption) = (Environment.TickCount64, _interruptions.Add(call.User, session.Id));
+        try
+        {
+            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, aborted).ConfigureAwait(false);
+        }
+        catch (NoSeatException)
+        {
+            await seat.WaitAsync(PipelineRun.WaitOf(session, arrivedAt, _limits.Wait), ended.Token, interruption).ConfigureAwait(false);
+            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, aborted).ConfigureAwait(false);
+        }
+        finally
+        {
+            _interruptions.Remove(call.User, session.Id);
+        }
+
+        PipelineRun Start(SqlStream stream, ResultBudget results, Guid? baton) =>
+            new(call.Id, session, stream, writer, _limits, results, ended.Token)
+            {
+                Baton = baton, Seat = seat, Interruption = interruption, Arrival = (arrivedAt, seat.Waited),
+            };
+    }
+
+    /// <summary>Call before the first commit of a call.</summary>
+    public void BeginCommits(Guid call, Guid? baton)
+    {
+        Interlocked.Increment(ref _committing);
+        writer.Receipts.Begin(call);
+
+        // In this order, or a call that is made again because no sync names it could find its baton used.
+        if (baton is { } used) writer.Receipts.Begin(used);
+    }
+
+    /// <inheritdoc cref="SqlStreams.RetireConnections"/>
+    public void RetireConnections() => _streams.RetireConnections();
+
+    /// <summary>Call after the lifetime has ended.</summary>
+    public void Dispose()
+    {
+        _streams.Dispose();
+        States.Dispose();
+    }
+
+    private async Task<SqlReply> AttemptAsync(
+        SqlCall call, HranaPipeline pipeline, Func<SqlStream, ResultBudget, Guid?, PipelineRun> start, MemoryLease memory,
+        CancellationToken ended, CancellationToken aborted)
+    {
         bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
         var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
         var state = pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton);
@@ -41,16 +92,17 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             // The provider shows a baton again only if its request has changed nothing.
             if (pipeline is { Baton: not null, Session: null } && state is not null && UsedBatons.ReceiptOf(state.Id) is var shown)
             {
-                if (await _used.TryAddAsync(shown, ended.Token).ConfigureAwait(false)) once = shown;
+                if (await _used.TryAddAsync(shown, ended).ConfigureAwait(false)) once = shown;
                 else state = null;
             }
 
             stream = state is not null
-                ? await _streams.OpenAsync(call.User, state, ended.Token).ConfigureAwait(false)
+                ? await _streams.OpenAsync(call.User, state, ended).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
             await SqlThreads.Enter();
-            run = new PipelineRun(call.Id, pipeline.Session ?? new(), stream, writer, _limits, results, ended.Token) { Baton = once };
+            run = start(stream, results, once);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
+            run.Seat.Dispose();
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
@@ -59,13 +111,17 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
             if (reply is null || run.Session.Holds) reply = Reply(txid);
+
+            // A client that has gone would never learn the baton, and its transaction would keep the write lock.
+            if (aborted.IsCancellationRequested) stream.Dispose();
             if (!stream.IsClosed) _streams.Park(baton!, stream);
             stream = null;
             return reply with { Txid = txid };
         }
-        catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException)
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException or IOException or NoSeatException)
         {
             if (once is { } unused && run is not { MayHaveCommitted: true }) _used.Remove(unused);
+            if (e is NoSeatException) throw;
             bool hasEnded = e is OperationCanceledException || writer.IsEnding;
             int status = hasEnded ? SqlCallException.NotWriter : SqlCallException.NotCommitted;
             throw new SqlCallException(
@@ -88,26 +144,6 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             if (once is { } baton) writer.Receipts.Finish(baton, reply: default);
             writer.Receipts.Finish(call.Id, reply);
         }
-    }
-
-    /// <summary>Call before the first commit of a call.</summary>
-    public void BeginCommits(Guid call, Guid? baton)
-    {
-        Interlocked.Increment(ref _committing);
-        writer.Receipts.Begin(call);
-
-        // In this order, or a call that is made again because no sync names it could find its baton used.
-        if (baton is { } used) writer.Receipts.Begin(used);
-    }
-
-    /// <inheritdoc cref="SqlStreams.RetireConnections"/>
-    public void RetireConnections() => _streams.RetireConnections();
-
-    /// <summary>Call after the lifetime has ended.</summary>
-    public void Dispose()
-    {
-        _streams.Dispose();
-        States.Dispose();
     }
 
     /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>

@@ -32,6 +32,8 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
 
     public long TransactionDeadline { get; private set; } = long.MaxValue;
 
+    public bool TryTakeTurn() => HasTurn = turn.TryTake();
+
     public async ValueTask<bool> TryTakeTurnAsync(TimeSpan timeout, CancellationToken cancellation) =>
         HasTurn = await turn.TryTakeAsync(timeout, cancellation).ConfigureAwait(false);
 

@@ -18,12 +18,13 @@ internal sealed class SqlStreams : IDisposable
     private readonly string _path, _folder;
     private readonly SqlLimits _limits;
     private readonly Timer _sweeping;
+    private bool _isSweeping;
     private bool _isClosed;
 
     public SqlStreams(string path, string folder, SqlLimits limits)
     {
         (_path, _folder, _limits, _places) = (path, folder, limits, new SemaphoreSlim(limits.Streams));
-        _sweeping = new Timer(_ => Sweep(), null, SweepInterval, SweepInterval);
+        _sweeping = new Timer(_ => Sweep(), null, Timeout.Infinite, Timeout.Infinite);
     }
 
     public bool HasWriter => _turn.IsTaken;
@@ -48,7 +49,12 @@ internal sealed class SqlStreams : IDisposable
             await SqlThreads.Enter();
             var connection = TakeSpare(user.MayWrite, state) ?? new SqlConnection(_path, user.MayWrite, _limits, state.Settings);
             connection.Load(state);
-            lock (_gate) _inUse.Add(connection);
+            lock (_gate)
+            {
+                _inUse.Add(connection);
+                SetSweeping(true);
+            }
+
             return new SqlStream(user, connection, _turn, _folder, () => GiveBack(connection, user.MayWrite));
         }
         catch
@@ -83,10 +89,10 @@ internal sealed class SqlStreams : IDisposable
     /// <summary>Blocks until the cancelled calls have closed the file too. A function that SQLite cannot stop is left.</summary>
     public void Dispose()
     {
-        _sweeping.Dispose();
         lock (_gate)
         {
             _isClosed = true;
+            _sweeping.Dispose();
             Sweep();
             for (long end = SqlLimits.After(ClosePatience); Count > 0 && !SqlLimits.IsPast(end);) Monitor.Wait(_gate, ClosePatience);
         }
@@ -145,6 +151,15 @@ internal sealed class SqlStreams : IDisposable
             if (_isClosed) Monitor.Pulse(_gate);
     }
 
+    /// <summary>Without streams, the timer waits only for the end of the oldest spare connection.</summary>
+    private void SetSweeping(bool isNeeded)
+    {
+        if (_isClosed || (isNeeded && _isSweeping)) return;
+        _isSweeping = isNeeded;
+        if (isNeeded) _sweeping.Change(SweepInterval, SweepInterval);
+        else _sweeping.Change(_spare is [var oldest, ..] ? Math.Max(1, oldest.Deadline - Environment.TickCount64) : -1, Timeout.Infinite);
+    }
+
     private void Sweep()
     {
         lock (_gate)
@@ -153,6 +168,7 @@ internal sealed class SqlStreams : IDisposable
             foreach (var (baton, (stream, deadline)) in _parked)
                 if (IsDue(deadline) && _parked.Remove(baton)) stream.Dispose();
             for (; _spare is [var oldest, ..] && IsDue(oldest.Deadline); _spare.RemoveAt(0)) oldest.Connection.Dispose();
+            SetSweeping(_inUse.Count > 0);
         }
 
         bool IsDue(long deadline) => _isClosed || SqlLimits.IsPast(deadline);

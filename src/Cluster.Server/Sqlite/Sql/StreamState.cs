@@ -34,10 +34,12 @@ internal sealed class StreamState
 
     public Dictionary<int, string> Stored { get; init; } = [];
 
+    public static bool IsResting(string baton) => baton.StartsWith(Prefix, StringComparison.Ordinal);
+
     /// <summary>Null for any other baton.</summary>
     public static StreamState? Parse(string baton)
     {
-        if (!baton.StartsWith(Prefix, StringComparison.Ordinal)) return null;
+        if (!IsResting(baton)) return null;
         try
         {
             var state = JsonSerializer.Deserialize<StreamState>(Base64Url.DecodeFromChars(baton.AsSpan(Prefix.Length)), Options);

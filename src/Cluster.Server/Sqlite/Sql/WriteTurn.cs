@@ -14,13 +14,18 @@ internal sealed class WriteTurn
         }
     }
 
+    public bool TryTake()
+    {
+        lock (_waiting) return !Interlocked.Exchange(ref _isTaken, true);
+    }
+
     /// <summary>False after the timeout or a cancellation.</summary>
     public async ValueTask<bool> TryTakeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         LinkedListNode<TaskCompletionSource> place;
         lock (_waiting)
         {
-            if (!_isTaken) return _isTaken = true;
+            if (TryTake()) return true;
             place = _waiting.AddLast(new TaskCompletionSource());
         }
 

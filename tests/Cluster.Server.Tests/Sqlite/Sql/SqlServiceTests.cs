@@ -106,6 +106,32 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Waiting_writes_leave_places_for_reads_and_each_commits_once()
+    {
+        await StartAsync(Patient with { Streams = 8 });
+        string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE"))).Baton();
+        var writes = Enumerable.Range(0, 50).Select(i => RunAsync("BEGIN", $"INSERT INTO t VALUES({i})", "COMMIT")).ToList();
+        Assert.Equal("0", await RunAsync(Count).WaitAsync(Patience / 2));
+        Assert.DoesNotContain(writes, write => write.IsCompleted);
+        await CallAsync(Body(baton, "COMMIT"));
+        Assert.All(await Task.WhenAll(writes), Assert.Empty);
+        Assert.Equal("50", await RunAsync(Count));
+    }
+
+    [Fact]
+    public async Task The_transaction_of_a_client_that_has_left_during_its_query_ends_with_that_query()
+    {
+        await StartAsync(Patient with { Statement = 2 * Patience });
+        using var leaves = new CancellationTokenSource();
+        string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE", Insert))).Baton();
+        var slow = Task.Run(() => CallAsync(Body(baton, Endless + "SELECT max(i) FROM n"), aborted: leaves.Token));
+        await RunAsync(Count);
+        await leaves.CancelAsync();
+        await ((Task)slow).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Assert.Equal("1", await RunAsync(Insert).WaitAsync(Patience / 2));
+    }
+
+    [Fact]
     public async Task A_long_query_after_a_commit_does_not_hold_up_the_next_writer()
     {
         await StartAsync(Patient with { Statement = 2 * Patience });

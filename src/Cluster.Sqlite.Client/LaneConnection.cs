@@ -1,0 +1,69 @@
+using System.Net.Sockets;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// An HTTP client whose blocking requests need the runtime's pool only to begin a connection. With an ordinary socket they need it for
+/// replies too: the handler reads ahead asynchronously, and after any asynchronous call the socket's events may go through the pool.
+/// </summary>
+internal sealed class LaneConnection
+{
+    private volatile TaskCompletionSource _lent = new();
+
+    public LaneConnection(Func<SocketsHttpHandler> createHandler)
+    {
+        var handler = createHandler();
+        handler.ConnectCallback = ConnectAsync;
+        Http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    public HttpClient Http { get; }
+
+    public void Lend() => _lent.SetResult();
+
+    /// <summary>A read ahead then waits without a thread, until the next transaction.</summary>
+    public void Rest() => _lent = new();
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        await OwnThreads.Enter();
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            using (cancellation.Register(socket.Dispose)) socket.Connect(context.DnsEndPoint);
+            socket.NoDelay = true;
+            return new BlockingStream(socket, this);
+        }
+        catch
+        {
+            socket.Dispose();
+            cancellation.ThrowIfCancellationRequested();
+            throw;
+        }
+    }
+
+    private sealed class BlockingStream(Socket socket, LaneConnection lane) : NetworkStream(socket, ownsSocket: true)
+    {
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            // The handler takes a read that ends at once for a connection that the node has closed.
+            using var closing = cancellationToken.Register(Dispose);
+            if (!Socket.Poll(0, SelectMode.SelectRead))
+            {
+                await lane._lent.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+                await OwnThreads.Enter();
+            }
+
+            if (!buffer.IsEmpty) return Read(buffer.Span);
+            Socket.Poll(-1, SelectMode.SelectRead);
+            return 0;
+        }
+
+        /// <summary>Only for the few bytes of a TLS handshake.</summary>
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            Write(buffer.Span);
+            return default;
+        }
+    }
+}

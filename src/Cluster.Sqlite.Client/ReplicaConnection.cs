@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using Microsoft.Data.Sqlite;
+using SQLitePCL;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>Runs queries on a replica file, for one caller at a time. Disposal ends its transaction and returns it to its pool.</summary>
+internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : IDisposable
+{
+    private const long ResultBytesMax = 1L << 30, MemoryBytesMax = 8 << 20;
+    private const int StepsPerCheck = 1000;
+
+    private SqliteConnection? _connection;
+    private Call? _call;
+    private long _startedAt;
+    private bool _readsTable;
+
+    public ReplicaFile File => file;
+
+    /// <summary>Names the state that its results show, or an earlier one.</summary>
+    public string? Snapshot { get; set; }
+
+    /// <summary>Null after an error or at the limit. The writer then gives the answer, or the error that counts.</summary>
+    /// <param name="holds">Later queries see the same state.</param>
+    public List<StatementResult>? TryRun(Statement[] queries, Call call, bool holds = false)
+    {
+        var rows = new RowBuffer(folder: null, bytes => bytes <= MemoryBytesMax);
+        (_call, _startedAt) = (call, Stopwatch.GetTimestamp());
+        List<StatementResult>? results = null;
+        try
+        {
+            var connection = _connection ?? Open();
+            if (holds) SqliteException.ThrowExceptionForRC(sqlite3_exec(connection.Handle, "BEGIN"), connection.Handle);
+            return results = Run(connection, queries, rows, call);
+        }
+        catch (Exception error) when (error is SqliteException or RowBufferException or InsufficientMemoryException)
+        {
+            call.Cancellation.ThrowIfCancellationRequested();
+            return error is SqliteException { SqliteErrorCode: SQLITE_INTERRUPT }
+                ? throw new ClusterSqliteException("The query did not end within the command's timeout.", SQLITE_INTERRUPT)
+                : null;
+        }
+        finally
+        {
+            _call = null;
+            if (results is null)
+            {
+                rows.Dispose();
+                Close();
+            }
+        }
+    }
+
+    public void Close() => Interlocked.Exchange(ref _connection, null)?.Dispose();
+
+    public void Dispose()
+    {
+        if (_connection?.Handle is not { } db) return;
+        if (sqlite3_get_autocommit(db) != 0 || sqlite3_exec(db, "ROLLBACK") == SQLITE_OK) pool.Return(this);
+        else Close();
+    }
+
+    private SqliteConnection Open()
+    {
+        var options = new SqliteConnectionStringBuilder
+        {
+            DataSource = file.Path, Mode = SqliteOpenMode.ReadOnly, Pooling = false, DefaultTimeout = 1,
+        };
+        var connection = _connection = new(options.ConnectionString);
+        connection.Open();
+        EntityFunctions.Register(connection.Handle!);
+        sqlite3_progress_handler(connection.Handle, StepsPerCheck, _ => MustStop() ? 1 : 0, null);
+        sqlite3_set_authorizer(connection.Handle, (strdelegate_authorizer)Authorize, null);
+        return connection;
+    }
+
+    private bool MustStop() =>
+        _call is { } call && (call.Cancellation.IsCancellationRequested || Stopwatch.GetElapsedTime(_startedAt) > call.Limits?.Run);
+
+    /// <summary>A view can hide a question about the session, which only the writer has.</summary>
+    private int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
+    {
+        _readsTable |= action == SQLITE_READ;
+        return (action == SQLITE_FUNCTION && Statement.CounterOf(second!.ToUpperInvariant()) != Counters.None)
+            || (action == SQLITE_READ && first!.StartsWith("pragma_", StringComparison.OrdinalIgnoreCase)) ? SQLITE_DENY : SQLITE_OK;
+    }
+
+    private List<StatementResult>? Run(SqliteConnection connection, Statement[] queries, RowBuffer rows, Call call)
+    {
+        var results = new List<StatementResult>();
+        foreach (var query in queries)
+        {
+            _readsTable = false;
+            using var command = new SqliteCommand(query.Sql, connection);
+            foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
+            using var reader = command.ExecuteReader();
+            var (row, start) = (reader.Handle!, rows.Length);
+            var columns = Enumerable.Range(0, reader.FieldCount).Select(i => new Column(
+                reader.GetName(i), sqlite3_column_decltype(row, i).utf8_to_string(),
+                sqlite3_column_table_name(row, i).utf8_to_string(), sqlite3_column_origin_name(row, i).utf8_to_string())).ToArray();
+            while (reader.Read())
+            {
+                PackedRows.Write(row, rows);
+                if (rows.Length > ResultBytesMax) return null;
+                if (call.IsScalar) break;
+            }
+
+            var packed = PackedRows.Read(rows, start, rows.Length, columns.Length);
+            results.Add(new(columns, packed, Changes: null, rows, IsLocal: true, _readsTable && rows.Length > start ? Snapshot : null));
+        }
+
+        return results;
+    }
+}

@@ -1,0 +1,65 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using static Cluster.Sqlite.Client.Tests.Shop;
+
+namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
+
+[Collection(nameof(TestNode))]
+public sealed class SaveBatchTests(TestNode node) : IDisposable
+{
+    private readonly string _database = node.NewDatabase() + ";Local Reads=false";
+    private readonly Relay _relay = new(node.Address);
+
+    [Theory]
+    [InlineData("", 4)]
+    [InlineData("in a transaction", 4)]
+    [InlineData("with MaxBatchSize", 6)]
+    [InlineData("with an interceptor", 53)]
+    [InlineData("with large rows", 5)]
+    public async Task A_save_takes_one_request_for_each_level_and_two_more(string how, int requests)
+    {
+        var options = new DbContextOptionsBuilder()
+            .UseClusterSqlite(_database + _relay.Setting, how == "with MaxBatchSize" ? sqlite => sqlite.MaxBatchSize(20) : null);
+        using var db = new Shop(how == "with an interceptor" ? options.AddInterceptors(new Watcher()) : options);
+        db.Database.EnsureCreated();
+        string filler = how == "with large rows" ? new('x', 30_000) : "";
+        var order = db.Add(new Order { Lines = [.. Enumerable.Range(0, 50).Select(i => new Line { Product = filler + i })] }).Entity;
+        using var transaction = how == "in a transaction" ? db.Database.BeginTransaction() : null;
+        int before = _relay.Pipelines;
+        Assert.Equal((51, requests), (await db.SaveChangesAsync(), _relay.Pipelines - before));
+        Assert.Equal(order.Lines.Select(Values).Order(), db.Lines.AsNoTracking().AsEnumerable().Select(Values).Order());
+
+        static (int, int, string) Values(Line line) => (line.Id, line.OrderId, line.Product);
+    }
+
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(false, true, true)]
+    [InlineData(true, true, true)]
+    [InlineData(true, true, false)]
+    public void A_failed_save_has_the_error_the_entries_and_the_effect_of_a_file(bool hasConflict, bool hasBadRow, bool hasSavepoints)
+    {
+        using var file = new Shop(new DbContextOptionsBuilder().UseSqlite("Data Source=:memory:"));
+        using var cluster = At(_database);
+        Assert.Equal(Outcome(file), Outcome(cluster));
+
+        string Outcome(Shop db)
+        {
+            db.Database.OpenConnection();
+            db.Database.EnsureCreated();
+            var order = db.Add(new Order { Lines = [new(), new(), new(), new()] }).Entity;
+            db.SaveChanges();
+            db.Database.AutoSavepointsEnabled = hasSavepoints;
+            using var transaction = db.Database.BeginTransaction();
+            if (hasConflict) db.Database.ExecuteSqlRaw("DELETE FROM Lines WHERE Id = 2");
+            foreach (var line in order.Lines) line.Product = hasBadRow && line.Id == 3 ? "" : "coffee";
+            var error = Assert.ThrowsAny<DbUpdateException>(() => db.SaveChanges());
+            var blamed = error.Entries.Select(entry => ((Line)entry.Entity).Id);
+            return $"{error.GetType()} {error.Message} {string.Join(',', blamed)} {string.Join(',', db.Lines.Select(l => l.Product))}";
+        }
+    }
+
+    public void Dispose() => _relay.Dispose();
+
+    private sealed class Watcher : DbCommandInterceptor;
+}

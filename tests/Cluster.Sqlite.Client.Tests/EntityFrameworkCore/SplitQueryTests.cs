@@ -1,0 +1,112 @@
+using System.Data;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using static Cluster.Sqlite.Client.Tests.Shop;
+
+namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
+
+[Collection(nameof(TestNode))]
+public sealed class SplitQueryTests(TestNode node) : IDisposable
+{
+    private const string Remote = ";Local Reads=false";
+
+    private readonly string _database = node.NewDatabase();
+    private readonly Relay _relay = new(node.Address);
+    private Action? _afterQuery;
+    private bool _wasLocal;
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData(Remote, false)]
+    [InlineData(Remote, true)]
+    [InlineData(";Strict Readers=true", true)]
+    public async Task Its_statements_see_one_state_while_another_commits_between_them(string setting, bool isAsync)
+    {
+        using var db = Open(setting);
+        if (setting == "") await TestNode.UntilAsync(() => db.Orders.Any() && _wasLocal);
+        _afterQuery = AddOrder;
+        Assert.Equal("2:1,1 1:1,1", Describe(isAsync ? await db.Newest(2).ToListAsync() : [.. db.Newest(2)]));
+        Assert.Equal((setting == "", ConnectionState.Closed), (_wasLocal, db.Database.GetDbConnection().State));
+        Assert.Equal(5, db.Orders.Count());
+    }
+
+    [Fact]
+    public void Projections_and_groups_see_one_state_also_on_a_connection_with_temporary_tables()
+    {
+        using var db = Open(Remote);
+        db.Database.ExecuteSqlRaw("CREATE TEMP TABLE s(v)");
+        _afterQuery = AddOrder;
+        var newest = db.Orders.OrderByDescending(order => order.Id).Take(2).AsSplitQuery();
+        Assert.Equal([2, 2], newest.Select(order => order.Lines.ToList()).ToList().Select(lines => lines.Count));
+        Assert.Equal([2, 2], newest.Include(order => order.Lines).GroupBy(order => order.Version).ToList()[0].Select(o => o.Lines.Count));
+    }
+
+    [Fact]
+    public void A_loop_over_it_reads_and_writes_the_newest_state_and_its_own_rows_stay_in_theirs()
+    {
+        using var db = Open(Remote);
+        db.Database.ExecuteSqlRaw("DELETE FROM Lines WHERE OrderId = 2");
+        var seen = new List<Order>();
+        foreach (var order in db.Newest(2).AsNoTracking())
+        {
+            AddOrder();
+            seen.Add(order);
+            Assert.Equal(2 + seen.Count, db.Orders.Count());
+            db.Database.ExecuteSqlRaw("DELETE FROM Note");
+        }
+
+        Assert.Equal("2: 1:1,1", Describe(seen));
+    }
+
+    [Fact]
+    public async Task It_starts_again_if_its_snapshot_is_lost()
+    {
+        using var db = Open(Remote + _relay.Setting);
+        _afterQuery = () =>
+        {
+            _afterQuery = null;
+            AddOrder();
+            _relay.DropReply("Lines");
+        };
+        Assert.Equal("3:1,1 2:1,1", Describe(await db.Newest(2).ToListAsync()));
+        Assert.Equal((true, ConnectionState.Closed), (_relay.HasCut, db.Database.GetDbConnection().State));
+    }
+
+    [Fact]
+    public void It_sends_only_the_statements_whose_parents_have_rows_and_sees_its_own_transaction()
+    {
+        using var db = Open(Remote + _relay.Setting);
+        using var transaction = db.Database.BeginTransaction();
+        db.Lines.ExecuteDelete();
+        int before = _relay.Pipelines;
+        Assert.Equal(("", "2: 1:"), (Describe(db.Newest(0)), Describe(db.Newest(2))));
+        Assert.Equal(3, _relay.Pipelines - before);
+    }
+
+    public void Dispose() => _relay.Dispose();
+
+    private static string Describe(IEnumerable<Order> orders) =>
+        string.Join(' ', orders.Select(order => $"{order.Id}:{string.Join(',', order.Lines.Select(line => line.Notes.Count))}"));
+
+    private Shop Open(string setting)
+    {
+        var db = new Shop(new DbContextOptionsBuilder().UseClusterSqlite(_database + setting).LogTo(
+            (id, _) => id == RelationalEventId.CommandExecuted, logged =>
+            {
+                _wasLocal = ((ClusterSqliteCommand)((CommandEventData)logged).Command).WasLocal;
+                _afterQuery?.Invoke();
+            }));
+        db.Database.EnsureCreated();
+        AddOrder();
+        AddOrder();
+        return db;
+    }
+
+    private void AddOrder()
+    {
+        using var other = At(_database + ";Pooling=false");
+        other.Add(new Order { Lines = [new() { Notes = [new()] }, new() { Notes = [new()] }] });
+        other.SaveChanges();
+    }
+}

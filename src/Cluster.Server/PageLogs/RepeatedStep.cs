@@ -9,6 +9,7 @@ internal sealed class RepeatedStep(string activity, ILogger log)
     private const int BackOffStepsMax = 40;
 
     private volatile string? _problem;
+    private int _failures;
 
     public string? Problem => _problem;
 
@@ -18,9 +19,15 @@ internal sealed class RepeatedStep(string activity, ILogger log)
 
     public Task Start(Action step, TimeSpan interval, CancellationToken stop) => OnOwnThread(() =>
     {
-        for (int failures = 0; !stop.WaitHandle.WaitOne(interval + BackOffStep * failures);)
-            failures = TryRun(step, stop) ? 0 : Math.Min(failures + 1, BackOffStepsMax);
+        while (!stop.WaitHandle.WaitOne(interval + BackOffStep * _failures)) TryRun(step, stop);
     });
+
+    /// <summary>Returns the pause that the step asks for, or a growing one after a failure.</summary>
+    public TimeSpan? Run(Func<TimeSpan?> step, TimeSpan interval, CancellationToken stop)
+    {
+        TimeSpan? pause = null;
+        return TryRun(() => pause = step(), stop) ? pause : interval + BackOffStep * _failures;
+    }
 
     public bool TryRun(Action step, CancellationToken stop)
     {
@@ -28,6 +35,7 @@ internal sealed class RepeatedStep(string activity, ILogger log)
         {
             step();
             _problem = null;
+            _failures = 0;
             return true;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -39,6 +47,7 @@ internal sealed class RepeatedStep(string activity, ILogger log)
             string problem = $"{activity} failed: {e.Message}";
             if (problem != _problem) log.LogWarning("{Problem}", problem);
             _problem = problem;
+            _failures = Math.Min(_failures + 1, BackOffStepsMax);
             return false;
         }
     }

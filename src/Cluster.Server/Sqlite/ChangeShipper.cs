@@ -52,6 +52,9 @@ internal sealed class ChangeShipper : IDisposable
 
     public Receipts Receipts { get; } = new();
 
+    /// <summary>Another sync has nothing to do unless the file changes.</summary>
+    public bool IsSettled => _captured.Count == 0 && _capture.WalFrames < CheckpointFrames && !_capture.IsAuditing;
+
     /// <summary>On return the log holds every transaction that was committed before the call.</summary>
     /// <exception cref="InvalidDataException">The file was changed outside SQLite, or a captured change was damaged.</exception>
     public void Sync()

@@ -12,6 +12,8 @@ internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, 
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
 
+    public DatabaseWatch Watch { get; } = new();
+
     /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -32,9 +34,13 @@ internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, 
 /// </summary>
 internal sealed class ClusterDatabase : IAsyncDisposable
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan PollInterval = DatabaseWatch.Interval;
     private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestAfterFailures = TimeSpan.FromMinutes(5);
+
+    /// <summary>No event tells of a file that was deleted or overwritten, so an idle database looks this often.</summary>
+    private const long RoundMillis = 60_000;
+    private static readonly TimeSpan KeepingTimeout = TimeSpan.FromSeconds(2);
 
     private readonly DatabaseContext _database;
     private readonly DatabaseNode _node;
@@ -42,7 +48,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly DatabaseFollower _replica;
     private readonly RepeatedStep _following;
     private readonly RepeatedStep _leasing;
-    private readonly Task _running;
+    private readonly WokenStep _followStep, _leaseStep, _sealStep;
+    private readonly Lock _adoption = new();
     private readonly LocalHead _head;
     private readonly FormerWriterFiles _former;
     private volatile DatabaseWriter? _writer;
@@ -51,6 +58,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
     private PageChecksums? _checksums;
+    private bool _hasAdopted;
+    private long _nextRoundAt = Environment.TickCount64 + Random.Shared.NextInt64(RoundMillis / 2, RoundMillis);
     private long _standbyUpdatedAt;
     private (long Generation, long Revision, long At) _requested;
     private (long Generation, long At) _vacancy = (-1, 0);
@@ -63,10 +72,16 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _replica = new DatabaseFollower(database, database.Folder.Replica);
         _following = new RepeatedStep("updating the replica file", database.Logger);
         _leasing = new RepeatedStep("preparing the writer", database.Logger);
-        _running = Task.WhenAll(
-            _following.Start(() => _replica.Follow(_head.Refresh(_stop.Token), _stop.Token), PollInterval, _stop.Token),
-            new RepeatedStep("sealing a file", database.Logger).Start(() => _former.Seal(PollInterval), PollInterval, _stop.Token),
-            _leasing.Start(Step, PollInterval, _stop.Token));
+        var sealing = new RepeatedStep("sealing a file", database.Logger);
+        _followStep = new(() => _following.Run(FollowLog, PollInterval, _stop.Token));
+        _sealStep = new(() => sealing.Run(SealFormerFiles, PollInterval, _stop.Token));
+        _leaseStep = new(() =>
+        {
+            var pause = _leasing.Run(Step, PollInterval, _stop.Token);
+            if (_former.HasUnsealed) _sealStep.Wake(PollInterval);
+            return pause;
+        });
+        node.Watch.Add(this);
     }
 
     public string Name => _database.Name;
@@ -75,7 +90,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public PageLog Log => _database.Log;
 
-    public int Shard => _database.Shard.Shard;
+    public ShardCell Cell => _database.Shard;
+
+    public int Shard => Cell.Shard;
+
+    public bool IsOnReader => _node.IsReader();
 
     /// <summary>The newest that this node has seen.</summary>
     public PageLogHead Head => _writer?.Head is { } own && own.Revision > _head.Current.Revision ? own : _head.Current;
@@ -90,6 +109,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public long ReplicaPosition => _replica.Position;
 
+    public long ReplicaOpening => _replica.Opening;
+
     public int SetAsideCount => _former.SetAsideCount;
 
     public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay ?? _former.Problem
@@ -101,19 +122,46 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>Set while this node cannot read the log, and no other has had a file with which to become the writer.</summary>
     public string? Loss => Head.Holder == Guid.Empty ? _loss : null;
 
+    /// <summary>False for one that is closed because it was deleted.</summary>
+    public bool IsKept { get; set; } = true;
+
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
     private bool Rests => _failedTakeovers.Count > 1 && Stopwatch.GetElapsedTime(_failedTakeovers.At) < RestAfterFailures;
 
+    /// <summary>The log, the shard's leader or a file may have changed.</summary>
+    public void Wake()
+    {
+        _head.Outdate();
+        _followStep.Wake();
+        _leaseStep.Wake();
+    }
+
+    /// <summary>For the watch's thread. Returns after how many milliseconds to call it again.</summary>
+    public long LookAtFiles(long now)
+    {
+        long interval = (long)_database.Settings.SyncInterval.TotalMilliseconds;
+        bool isRound = now >= _nextRoundAt;
+        _writer?.SyncIfChanged(inAnyCase: isRound);
+        if (!isRound) return interval;
+        _nextRoundAt = now + RoundMillis;
+        Wake();
+        return interval;
+    }
+
     public async ValueTask DisposeAsync()
     {
+        _node.Watch.Remove(this);
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await Task.WhenAll(_followStep.StopAsync(), _leaseStep.StopAsync(), _sealStep.StopAsync()).ConfigureAwait(false);
         await RepeatedStep.OnOwnThread(() =>
         {
-            _writer?.Release(_node.ReleaseTimeout);
+            var writer = _writer;
+            writer?.Release(_node.ReleaseTimeout);
             new RepeatedStep("closing the writer", _database.Logger).TryRun(EndWriter, CancellationToken.None);
+            using var limit = new CancellationTokenSource(KeepingTimeout);
+            if (IsKept) new RepeatedStep("keeping the copies", _database.Logger).TryRun(() => Keep(writer, limit.Token), limit.Token);
             _standby?.Dispose();
             _checksums?.Dispose();
             _former.Dispose();
@@ -122,34 +170,52 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private void Step()
+    private TimeSpan? FollowLog()
+    {
+        AdoptOnce();
+        _replica.Follow(_head.Refresh(_stop.Token), _stop.Token);
+        return null;
+    }
+
+    private TimeSpan? SealFormerFiles()
+    {
+        _former.Seal(PollInterval);
+        return _former.HasUnsealed ? PollInterval : null;
+    }
+
+    /// <summary>Returns when to run again. Null while only a change of the log, the node's role or the writer gives it work.</summary>
+    private TimeSpan? Step()
     {
         if (_node.FeatureLevel() < FeatureLevels.SystemKeys)
             throw new IOException($"it needs feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
         if (_writer is not { } writer)
         {
-            if (_node.IsReader() && !Leads) FreeUnservedLease();
-            else StandBy();
-            return;
+            if (!_node.IsReader() || Leads) return StandBy();
+            FreeUnservedLease();
+            return _head.Current.Holder == _node.Id ? PollInterval : null;
         }
 
         var head = _head.Refresh(_stop.Token);
         if (_head.ReleaseRequested == writer.Head.Generation) writer.BeginRelease(_node.TransactionTimeout);
-        if (writer.HasEnded || head.Generation > writer.Head.Generation) EndWriter();
+        if (!writer.Ended.IsCompleted && head.Generation <= writer.Head.Generation) return null;
+        EndWriter();
+        return PollInterval;
     }
 
-    private void StandBy()
+    private TimeSpan? StandBy()
     {
         try
         {
+            AdoptOnce();
             _standby ??= CreateStandby();
             var head = _head.Refresh(_stop.Token);
             bool goesFirst = Leads && !Rests;
             if (!goesFirst) FreeUnservedLease();
-            if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return;
+            if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return PollInterval;
             _standby.Follow(head, _stop.Token);
             (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
             if (goesFirst || head.Holder == Guid.Empty) TakeOver();
+            return Leads || head.Holder == Guid.Empty || head.Holder == _node.Id ? PollInterval : null;
         }
         catch (Exception e) when (e is not (PageLogException or OperationCanceledException))
         {
@@ -161,11 +227,45 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         }
     }
 
-    private DatabaseFollower CreateStandby()
+    /// <summary>Takes over the copies that a clean stop has kept, before either is updated.</summary>
+    private void AdoptOnce()
+    {
+        lock (_adoption)
+        {
+            if (_hasAdopted) return;
+            var kept = KeptCopies.Find(_database, _stop.Token);
+            _hasAdopted = true;
+            File.Delete(_database.Folder.KeptNote);
+            if (kept is null) return;
+
+            // The standby file of a writer has become its writer file, which applications may know (I2).
+            bool hasReplica;
+            using (var standby = File.Exists(_database.Folder.Standby) ? null : File.Create(_database.Folder.Standby, 1 << 16))
+                hasReplica = _replica.TryAdopt(kept, standby, _stop.Token);
+            var follower = CreateStandby(isEmptied: false);
+            if (follower.TryAdopt(kept, alsoTo: null, _stop.Token)) _standby = follower;
+            int intact = (hasReplica ? 1 : 0) + (_standby is null ? 0 : 1);
+            _database.Logger.LogInformation("{Count} of 2 copies are intact at transaction {Position}", intact, kept.Position);
+        }
+    }
+
+    /// <summary>Brings the replica file to the state of which the checksums are known, and notes that state.</summary>
+    private void Keep(DatabaseWriter? former, CancellationToken limit)
+    {
+        if (former is null ? _standby is not { Position: > 0 } : !former.IsFullyReplicated) return;
+        var head = former?.Head ?? _head.Refresh(limit);
+        _standby?.Follow(head, limit);
+        _replica.Follow(head, limit);
+        var (clearedIn, position) = _standby is null ? (head.ClearedIn, head.Position) : (_standby.ClearedIn, _standby.Position);
+        if (KeptCopies.TimeOf(Log.Local, position, limit) is { } millis)
+            new KeptCopies(clearedIn, position, millis, _checksums!.Digest).Write(_database.Folder.KeptNote);
+    }
+
+    private DatabaseFollower CreateStandby(bool isEmptied = true)
     {
         _database.Folder.Create();
         _former.SetAside(); // I2
-        File.Delete(_database.Folder.Standby);
+        if (isEmptied) File.Delete(_database.Folder.Standby);
         _checksums?.Dispose();
         _checksums = PageChecksums.CreateTemporary(_database.Folder.Work);
         return new DatabaseFollower(_database, _database.Folder.Standby, _checksums);
@@ -205,6 +305,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             PromoteStandby(lease.Head);
             long position = lease.Head.Position;
             _writer = new DatabaseWriter(_database, _checksums!, lease, lifetime);
+            _writer.Ended.ContinueWith(_ => _leaseStep.Wake(), TaskScheduler.Default);
             _failedTakeovers = default;
             _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", position, _writer.Path);
         }

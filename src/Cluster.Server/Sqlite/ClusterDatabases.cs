@@ -183,6 +183,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
         _catalogs[shard] = state;
         var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
+        foreach (var deleted in gone) deleted.IsKept = false;
         if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
         if (!state.Databases.IsEmpty) Watch();
         foreach (string name in state.Databases.Keys)

@@ -17,7 +17,8 @@ internal sealed class DatabaseCompaction(DatabaseContext database, PageLogWriter
     private readonly ReplicaCompactor _compactor =
         new(new PageLogStore(database.Log, writer, database.Folder.Work), temporaryFolder: database.Folder.Work);
 
-    public void Run(CancellationToken cancellation)
+    /// <summary>Returns when something is due next, or null if that takes another sync.</summary>
+    public TimeSpan? Run(CancellationToken cancellation)
     {
         if (writer.Head.Position > writer.Head.Levels[1].Last) _compactor.CompactAsync(1, cancellation).Await();
         if (Newer(1, than: 2).Count >= Level1FilesPerMerge) _compactor.CompactAsync(2, cancellation).Await();
@@ -31,6 +32,14 @@ internal sealed class DatabaseCompaction(DatabaseContext database, PageLogWriter
         var now = TimeProvider.System.GetUtcNow();
         _compactor.ExpireLevel0Async(now - database.Settings.TransactionRetention, cancellation).Await();
         _compactor.ExpireSnapshotsAsync(now - database.Settings.Retention, cancellation).Await();
+
+        var (head, interval) = (writer.Head, database.Settings.CompactionInterval);
+        if (head.Position > head.Levels[1].Last || head.Levels[0].End - head.Levels[0].Start > 1) return interval;
+
+        // The files before a snapshot go when it has reached the retention.
+        var snapshots = _log.ListAsync(Snapshots, 0, cancellation).Await();
+        return snapshots.Select(file => file.Time + database.Settings.Retention - now).Where(left => left >= TimeSpan.Zero)
+            .Select(TimeSpan? (left) => left + interval).Min();
 
         List<PageLogEntry> Newer(int level, int than) => [.. _log.ListAsync(level, writer.Head.Levels[than].Last, cancellation).Await()];
     }

@@ -15,10 +15,13 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
     /// <summary>Stored beside the replica file. It shows a client that the path on its own machine is this node's file.</summary>
     public string ReplicaToken { get; } = Guid.NewGuid().ToString("N");
 
-    /// <summary>Private to the node and emptied at its start.</summary>
+    /// <summary>Private to the node and emptied at its start, except for what a clean stop has kept.</summary>
     public string Work => Path.Combine(root, "work");
 
     public string Standby => Path.Combine(Work, "standby.db");
+
+    /// <summary>Holds <see cref="KeptCopies"/>.</summary>
+    public string KeptNote => Path.Combine(Work, "kept.json");
 
     private string TokenFile => Replica + ".token";
 
@@ -53,8 +56,10 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
 
     public void ResetWork()
     {
-        if (Directory.Exists(Work)) Directory.Delete(Work, recursive: true);
         Create();
+        string[] kept = File.Exists(KeptNote) ? [KeptNote, Standby] : [];
+        foreach (string folder in Directory.GetDirectories(Work)) Directory.Delete(folder, recursive: true);
+        foreach (string file in Directory.GetFiles(Work).Except(kept)) File.Delete(file);
     }
 
     /// <summary>Moves a writer file with its WAL, deletes the oldest beyond the limit, and returns the new folder.</summary>

@@ -10,8 +10,8 @@ using Cluster.Storage.Sqlite;
 namespace Cluster.Server.Sqlite;
 
 /// <summary>
-/// Keeps a file at the newest state of the page log on this node. It trusts nothing on disk: its first update overwrites every page.
-/// Blocks; one caller at a time.
+/// Keeps a file at the newest state of the page log on this node. It trusts nothing on disk: it checks every page of a kept
+/// file, and otherwise its first update overwrites every page. Blocks; one caller at a time.
 /// </summary>
 /// <param name="checksums">Of the standby file. Null for the replica file, which applications read.</param>
 internal sealed class DatabaseFollower(DatabaseContext database, string path, PageChecksums? checksums = null) : IDisposable
@@ -23,10 +23,16 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
     private long? _firstRevision;
     private long _clearedIn;
     private long _position;
+    private long _opening;
     private long _applyingSince = long.MaxValue;
 
     /// <summary>Any thread.</summary>
     public long Position { get => Volatile.Read(ref _position); private set => Volatile.Write(ref _position, value); }
+
+    /// <summary>Rises before a newly opened file gets a position. Read it after <see cref="Position"/>. Any thread.</summary>
+    public long Opening => Volatile.Read(ref _opening);
+
+    public long ClearedIn => _clearedIn;
 
     /// <summary>An alarm while an update takes too long. Any thread.</summary>
     public string? Delay => Environment.TickCount64 - Volatile.Read(ref _applyingSince) > SlowApplyMillis
@@ -48,8 +54,27 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         using var merged = new Spool(database.Folder.Work, cancellation);
         using (var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), database.Folder.Work, cancellation))
             inputs.Open([.. chain]).WriteTo(merged, database.Folder.Work, cancellation);
-        Apply(merged, cancellation);
+        using var changes = merged.OpenRead();
+        Change(copy => copy.Apply(changes, cancellation));
         Position = (long)chain[^1].MaxTxId.Value;
+    }
+
+    /// <summary>Call before the first update. False if the file is not the one that was kept.</summary>
+    /// <param name="alsoTo">Gets a copy of the file.</param>
+    public bool TryAdopt(KeptCopies kept, Stream? alsoTo, CancellationToken cancellation)
+    {
+        if (!File.Exists(path)) return false;
+        bool isKept = false;
+        try
+        {
+            Change(copy => isKept = copy.HasDigest(kept.Digest, alsoTo, cancellation));
+            if (isKept) (Position, _clearedIn) = (kept.Position, kept.ClearedIn);
+            return isKept;
+        }
+        finally
+        {
+            if (!isKept) Dispose();
+        }
     }
 
     public void Dispose() => Interlocked.Exchange(ref _copy, null)?.Dispose();
@@ -76,9 +101,8 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         throw new IOException($"the page log has no files that lead from transaction {Position} to {head.Position}");
     }
 
-    private void Apply(Spool merged, CancellationToken cancellation)
+    private void Change(Action<DatabaseCopy> change)
     {
-        using var changes = merged.OpenRead();
         // DatabaseCopy would create it for this user alone, but the umask has to decide which applications may open it.
         if (_copy is null && !File.Exists(path)) File.WriteAllBytes(path, []);
         Volatile.Write(ref _applyingSince, Environment.TickCount64);
@@ -87,7 +111,8 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
             // SQLite gives an empty -wal or -shm file the mode of the database.
             foreach (string file in Position == 0 ? (string[])[path, path + "-wal", path + "-shm"] : [])
                 ChangeMode(file, mode => mode | UnixFileMode.UserWrite);
-            (_copy ??= new DatabaseCopy(path, checksums)).Apply(changes, cancellation);
+            if (_copy is null) Interlocked.Increment(ref _opening);
+            change(_copy ??= new DatabaseCopy(path, checksums));
 
             // No lock keeps writers out while the node is stopped.
             if (Position == 0 && checksums is null) ChangeMode(path, mode => mode & ~Writable);

@@ -22,8 +22,10 @@ internal sealed class DatabaseWriter : IDisposable
     private readonly SyncRequests _requests = new();
     private readonly RepeatedStep _sync;
     private readonly RepeatedStep _compaction;
-    private readonly Task _syncing;
-    private readonly Task _compacting;
+    private readonly WokenStep _syncing;
+    private readonly WokenStep _compacting;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly DatabaseContext _database;
     private readonly ILogger _log;
     private volatile bool _isFinishing;
 
@@ -31,10 +33,13 @@ internal sealed class DatabaseWriter : IDisposable
     private long _releaseBy = long.MaxValue;
     private long _progressAt;
 
+    /// <summary>The file's count of commits from before the last sync.</summary>
+    private volatile uint _syncedCommits;
+
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
     public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
     {
-        (_lease, _lifetime, _log) = (lease, lifetime, database.Logger);
+        (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder) { OnProgress = ReportProgress };
@@ -54,10 +59,11 @@ internal sealed class DatabaseWriter : IDisposable
         _sync = new RepeatedStep("the sync", _log);
         _compaction = new RepeatedStep("compaction", _log);
         var compaction = new DatabaseCompaction(database, lease);
-        _compacting = _compaction.Start(
-            () => WhileLeased(() => compaction.Run(lifetime.Token)), database.Settings.CompactionInterval, lifetime.Token);
+        _compacting = new(() => _compaction.Run(
+            () => WhileLeased(() => compaction.Run(lifetime.Token)), database.Settings.CompactionInterval, lifetime.Token));
+        _syncing = new(Run);
+        _compacting.Wake(database.Settings.CompactionInterval);
         _ = SyncAsync();
-        _syncing = RepeatedStep.OnOwnThread(() => Run(database.Settings.SyncInterval));
     }
 
     public string Lease { get; }
@@ -79,13 +85,34 @@ internal sealed class DatabaseWriter : IDisposable
 
     public bool IsEnding => _isFinishing || _lifetime.IsCancellationRequested;
 
-    public bool HasEnded => _syncing.IsCompleted;
+    public Task Ended => _ended.Task;
 
     /// <summary>Once it has ended: the file is sealed and holds no transaction that the log lacks.</summary>
     public bool IsFullyReplicated { get; private set; }
 
     /// <inheritdoc cref="SyncRequests.RequestAsync"/>
-    public Task<long?> SyncAsync() => _requests.RequestAsync();
+    public Task<long?> SyncAsync()
+    {
+        var request = _requests.RequestAsync();
+        _syncing.Wake();
+        return request;
+    }
+
+    /// <summary>An application that has opened the file tells nobody of its commits. This reads one word of shared memory.</summary>
+    /// <param name="inAnyCase">A sync also notices files that were deleted or overwritten.</param>
+    public void SyncIfChanged(bool inAnyCase)
+    {
+        try
+        {
+            if (!inAnyCase && Sql.States.Current == _syncedCommits) return;
+        }
+        catch (IOException)
+        {
+            // The sync meets the cause too, and reports it.
+        }
+
+        _syncing.Wake();
+    }
 
     /// <param name="patience">For this long the writer serves on while an application holds the write lock.</param>
     public void BeginRelease(TimeSpan patience)
@@ -101,29 +128,36 @@ internal sealed class DatabaseWriter : IDisposable
     {
         BeginRelease(ShutdownPatience);
         long revision = Head.Revision;
-        while (!_syncing.Wait(timeout) && revision != Head.Revision) revision = Head.Revision;
+        while (!Ended.Wait(timeout) && revision != Head.Revision) revision = Head.Revision;
     }
 
     public void Dispose()
     {
         _lifetime.Cancel();
         _ = SyncAsync();
-        Task.WaitAll(_syncing, _compacting);
+        Ended.Await();
+        Task.WaitAll(_syncing.StopAsync(), _compacting.StopAsync());
         Sql.Dispose();
         _shipper.Dispose();
         _lease.Dispose();
         _lifetime.Dispose();
     }
 
-    private void Run(TimeSpan interval)
+    private TimeSpan? Run()
     {
-        while (!IsEnding)
+        if (Ended.IsCompleted) return null;
+        TimeSpan? pause = null;
+        if (!IsEnding)
         {
-            _requests.Take(IsReleasing ? ReleasePoll : interval);
-            _sync.TryRun(() => WhileLeased(Step), _lifetime.Token);
+            _requests.Take(TimeSpan.Zero);
+            bool isSettled = _sync.TryRun(() => WhileLeased(Step), _lifetime.Token) && _shipper.IsSettled;
+            pause = IsReleasing ? ReleasePoll : isSettled ? null : _database.Settings.SyncInterval;
         }
 
+        if (!IsEnding) return pause;
         _requests.Close();
+        _ended.SetResult();
+        return null;
     }
 
     private void Step()
@@ -147,7 +181,9 @@ internal sealed class DatabaseWriter : IDisposable
     private void Sync()
     {
         long before = Head.Position;
+        _syncedCommits = Sql.States.Current.GetValueOrDefault();
         _shipper.Sync();
+        if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
         if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync().Await();
         _requests.Answer(Head.Position);
     }
@@ -168,11 +204,17 @@ internal sealed class DatabaseWriter : IDisposable
     }
 
     /// <summary>Ends the writer on a failure that no retry can fix.</summary>
-    private void WhileLeased(Action step)
+    private void WhileLeased(Action step) => WhileLeased(() =>
+    {
+        step();
+        return null;
+    });
+
+    private TimeSpan? WhileLeased(Func<TimeSpan?> step)
     {
         try
         {
-            step();
+            return step();
         }
         catch (Exception e)
             when (e is InvalidDataException or SqliteException { IsDamage: true } or PageLogException { Problem: PageLogProblem.LeaseLost })
@@ -180,6 +222,7 @@ internal sealed class DatabaseWriter : IDisposable
             if (Head.Holder != Guid.Empty) _log.LogWarning("the writer stops: {Cause}", e.Message);
             _lifetime.Cancel();
             _ = SyncAsync();
+            return null;
         }
     }
 }

@@ -16,6 +16,8 @@ internal sealed class FormerWriterFiles(DatabaseContext database) : IDisposable
 
     public string? Problem => _problem;
 
+    public bool HasUnsealed => _problem is not null;
+
     /// <summary>Takes the fence of a writer that could not seal its file.</summary>
     public void Add(WriteFence fence)
     {

@@ -15,11 +15,15 @@ internal sealed class LocalHead(DatabaseContext database)
     private long _requested;
     private (int Shard, long Lsn) _seen = (0, -1);
     private long _readAt;
+    private bool _isOutdated;
 
     public PageLogHead Current => _current;
 
     /// <summary>The generation that was last asked to release its lease.</summary>
     public long ReleaseRequested => Volatile.Read(ref _requested);
+
+    /// <summary>The next refresh reads the head in any case.</summary>
+    public void Outdate() => Volatile.Write(ref _isOutdated, true);
 
     public PageLogHead Refresh(CancellationToken cancellation)
     {
@@ -27,6 +31,7 @@ internal sealed class LocalHead(DatabaseContext database)
         {
             var shard = database.Shard;
             var now = (shard.Shard, shard.CommitLsn);
+            if (Interlocked.Exchange(ref _isOutdated, false)) (_seen, _readAt) = ((0, -1), 0);
             if (shard.IsRunning ? now == _seen : Environment.TickCount64 - _readAt < RemotePollMillis) return _current;
             _current = _log.ReadHeadAsync(cancellation).Await();
             Volatile.Write(ref _requested, _log.ReadReleaseRequestAsync(cancellation).Await());

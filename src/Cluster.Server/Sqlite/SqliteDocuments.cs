@@ -4,7 +4,7 @@ namespace Cluster.Server.Sqlite;
 internal sealed record DatabaseDocument(
     string Name, int Shard, string Role, string? Path, string? Lease, string? WriterNode, string? WriterHttp,
     long Generation, long Txid, string? ReplicaPath, long ReplicaTxid, long LogBytes, string? Problem,
-    string? Id = null, string? ReplicaToken = null);
+    string? Id = null, string? ReplicaToken = null, long? ReplicaOpening = null);
 
 internal sealed record DatabaseList(DatabaseDocument[] Databases);
 

@@ -67,6 +67,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     {
         bool isLatest = context.Query("txid") == "latest";
         var database = await FindAsync(confirm: isLatest).ConfigureAwait(false);
+        database.Wake(); // Whoever asks may have missed a file.
         long wanted = isLatest
             ? (await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false)).Position
             : Number("txid", context.Query("txid") ?? "0");
@@ -179,7 +180,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         return new(
             database.Name, database.Shard, writer is null ? "replica" : "writer", writer?.Path, writer?.Lease, holder?.Name, holder?.Http,
             head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
-            database.Id, database.ReplicaToken);
+            database.Id, database.ReplicaToken, database.ReplicaOpening);
     }
 
     private bool IsShown(ClusterDatabase database) =>

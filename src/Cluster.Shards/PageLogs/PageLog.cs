@@ -64,6 +64,13 @@ public sealed class PageLog : IPageLogReader
     public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
 
+    /// <summary>For each of some logs of this one's shard, the stored head and release request. Any change of a log changes them.</summary>
+    internal async Task<byte[]?[][]> ReadRootsAsync(IEnumerable<PageLog> logs)
+    {
+        byte[][] keys = [.. logs.SelectMany(log => (byte[][])[PageLogFormat.HeadKey(log.Name), PageLogFormat.RequestKey(log.Name)])];
+        return [.. (await Keys.GetAsync(keys, _local).ConfigureAwait(false)).Chunk(2)];
+    }
+
     /// <summary>The first parts of as many leading entries as one round trip takes: at least one, and at most a part's bytes.</summary>
     internal async Task<byte[][]> ReadFirstPartsAsync(IEnumerable<PageLogEntry> entries, CancellationToken cancellation)
     {

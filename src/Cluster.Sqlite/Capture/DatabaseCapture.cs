@@ -78,6 +78,9 @@ internal sealed class DatabaseCapture : IDisposable
     /// <summary>The frames that the WAL has gained since the last capture.</summary>
     public uint NewFrames => _spare.File.Index.Read() is { } now ? now.Frames - (now.Salt == _index.Salt ? _index.Frames : 0) : 0;
 
+    /// <summary>Further captures have pages to audit, even if nothing is committed (I5).</summary>
+    public bool IsAuditing => _audit.IsUnfinished;
+
     public long WalFileBytes => new FileInfo(_pin.FilePath + "-wal") is { Exists: true } wal ? wal.Length : 0;
 
     public long DatabaseBytes => (long)(_position?.Pages ?? 0) * PageSize;

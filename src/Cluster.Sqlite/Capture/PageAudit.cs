@@ -21,6 +21,8 @@ internal sealed class PageAudit(PageChecksums checksums, int pageSize, TimeProvi
     private uint _next = 1;
     private uint _unchecked;
 
+    public bool IsUnfinished => _unchecked > 0;
+
     public bool MatchesAll(SettledPages pages) => Matches(pages, 1, pages.Count);
 
     /// <summary>Goes round the file at a limited rate, until it has seen every page since the file was last modified.</summary>

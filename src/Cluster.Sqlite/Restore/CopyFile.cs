@@ -80,6 +80,21 @@ internal sealed class CopyFile : IDisposable
         return _file.Read((number - 1L) * page.Length, stored) == page.Length && stored.SequenceEqual(page);
     }
 
+    /// <summary>All pages but the lock page. None if the file has no valid header or ends within a page.</summary>
+    public void ReadPages(Action<uint, ReadOnlySpan<byte>> visit, CancellationToken cancellation)
+    {
+        var size = PageSize;
+        if (!IsInWalMode || size < 512 || _file.Length % size != 0)
+            return;
+        var page = new byte[size];
+        for (uint number = 1; _file.Read((number - 1L) * size, page) == size; number++)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (number != LtxFormat.LockPage(size))
+                visit(number, page);
+        }
+    }
+
     /// <summary>Blocks until current read transactions have ended and the change is durable.</summary>
     public void Overwrite(LtxDecoder decoder, bool hasEveryPage, PageChecksums? checksums, CancellationToken cancellation)
     {

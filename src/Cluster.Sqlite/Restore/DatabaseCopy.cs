@@ -63,6 +63,25 @@ internal sealed class DatabaseCopy : IDisposable
         OpenWal();
     }
 
+    /// <summary>Whether its pages have that sum of checksums. It records them, as if it had applied them.</summary>
+    /// <param name="alsoTo">Gets each page at its place.</param>
+    public bool HasDigest(ulong digest, Stream? alsoTo, CancellationToken cancellation)
+    {
+        if (_wal is not null && !(_wal.TryLock() && (_wal.WalBytes == 0 || _wal.TryRestart())))
+            return false;
+        var (sum, pages) = (0UL, 0U);
+        _file.ReadPages((number, page) =>
+        {
+            sum += PageChecksums.Of(number, page);
+            pages = number;
+            _checksums?.Set(number, page);
+            alsoTo?.Position = (number - 1L) * page.Length;
+            alsoTo?.Write(page);
+        }, cancellation);
+        _checksums?.Commit(pages);
+        return pages > 0 && sum == digest;
+    }
+
     public void Dispose()
     {
         using (_file)

@@ -326,6 +326,16 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_idle_writer_replicates_a_commit_to_its_file_without_a_request()
+    {
+        await using var node = new TestDatabase(Log, OnRequest with { SyncInterval = TimeSpan.FromMilliseconds(10) });
+        var writer = await node.TakeOverAsync();
+        long position = writer.Head.Position;
+        Run(writer.Path, "CREATE TABLE t AS SELECT 1 AS v");
+        Assert.Equal("1", await node.QueryReplicaAsync(position + 1, Values).WaitAsync(Patience / 4));
+    }
+
+    [Fact]
     public async Task A_holder_without_a_writer_gives_up_its_lease_on_request()
     {
         await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);

@@ -24,8 +24,9 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public TestDatabase(
         PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys,
-        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null)
+        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null)
     {
+        Root = root ?? Path.Combine(_folder.Path, "app");
         var folder = new DatabaseFolder(Root, "app", OnRequest.KeepSetAside);
         folder.ResetWork();
         Database = new ClusterDatabase(
@@ -40,7 +41,7 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public ClusterDatabase Database { get; }
 
-    public string Root => Path.Combine(_folder.Path, "app");
+    public string Root { get; }
 
     public string[] SetAside => Directory.GetFiles(Path.Combine(Root, "set-aside"), "app.db", SearchOption.AllDirectories);
 

@@ -42,6 +42,9 @@ public sealed record SqliteRestoreOptions
     /// <summary>Receives the faults that the restore works around.</summary>
     public Action<string>? Warning { get; init; }
 
+    /// <summary>Refuses a <see cref="Timestamp"/> unless the replica shows that no sync before it is left out.</summary>
+    internal bool IsExact { get; init; }
+
     /// <summary>Runs on the finished database, before it gets its name.</summary>
     internal Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
 

@@ -18,7 +18,7 @@ internal sealed class SqliteRestorePlanner(
     {
         var chain = await ChainAsync().ConfigureAwait(false);
         var reached = chain.Count > 0 ? chain[^1].MaxTxId : TxId.Zero;
-        await CheckGapAsync(reached).ConfigureAwait(false);
+        await CheckGapAsync(reached, chain.LastOrDefault()).ConfigureAwait(false);
         var plan = chain.Count > 0 ? new SqliteRestorePlan(chain, [], await TimeOfAsync(chain[^1]).ConfigureAwait(false)) : null;
         if (plan is not null && reached == options.TxId)
             return plan;
@@ -29,6 +29,8 @@ internal sealed class SqliteRestorePlanner(
             throw NotAvailable(files.Count == 0 ? "a replica of Litestream 0.3 has no TXIDs" : Nearest(wanted, reached));
         if (LegacyReplica.Choose(legacy, options.Timestamp) is [.., var last] chosen && (plan is null || IsLater(last, plan)))
         {
+            if (options.IsExact)
+                throw NotAvailable("the files of Litestream 0.3 do not tell when their changes were made");
             LegacyReplica.CheckIndexes(chosen);
             return new SqliteRestorePlan([], chosen, last.CreatedAt);
         }
@@ -94,18 +96,24 @@ internal sealed class SqliteRestorePlanner(
     }
 
     /// <summary>A chain that ends at missing files must not pass for the requested state.</summary>
-    private async Task CheckGapAsync(TxId reached)
+    private async Task CheckGapAsync(TxId reached, LtxFileInfo? last)
     {
         if (reached == options.TxId || files.Where(file => file.MaxTxId > reached).MinBy(file => file.MaxTxId) is not { } next)
             return;
         var bridged = files.Exists(file => file.Continues(reached));
         if (!bridged && await FirstWithinTargetAsync([next]).ConfigureAwait(false) is not null)
             throw SqliteRestoreException.Gap(store, reached);
-        if (options.Timestamp is not null && !reached.IsZero && next.MaxTxId != reached.Next)
+        if (options.Timestamp is null || last is null || next.MaxTxId == reached.Next)
+            return;
+        var cause = $"TXID {reached.Next} has been {(bridged ? "compacted" : "lost")}";
+        if (options.IsExact)
         {
-            options.Warning?.Invoke($"TXID {reached.Next} has been {(bridged ? "compacted" : "lost")}, "
-                + "so the restored state may lack changes from before the requested time");
+            var (before, after) = (await TimeOfAsync(last).ConfigureAwait(false), await TimeOfAsync(next).ConfigureAwait(false));
+            throw NotAvailable($"{cause}, so that time cannot be restored exactly; "
+                + $"the nearest states are TXID {reached} of {Format(before)} and TXID {next.MaxTxId} of {Format(after)}");
         }
+
+        options.Warning?.Invoke($"{cause}, so the restored state may lack changes from before the requested time");
     }
 
     private string Nearest(TxId wanted, TxId before)

@@ -51,6 +51,36 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         }
     }
 
+    [Fact]
+    public async Task An_exact_import_of_a_compacted_moment_is_refused_or_comes_from_the_archive()
+    {
+        using var node = new Member(
+            "one", Path.Combine(_folder.Path, "one"), 0, SqliteApi.Setting, "cluster.shards=2", $"cluster.archive.url={Archive}",
+            "cluster.archive.rpo-target=200ms", "cluster.sqlite.compaction-interval=5s", "cluster.sqlite.transaction-retention=1s");
+        await node.StartAsync();
+        await SqliteApi.WriteAsync([node], "CREATE TABLE IF NOT EXISTS t(v PRIMARY KEY)");
+        await CompactedAsync();
+        await SqliteApi.WriteAsync([node], "REPLACE INTO t VALUES('a')");
+        string moment = DateTime.UtcNow.ToString("O", CultureInfo.InvariantCulture), url = $"cluster://127.0.0.1:{node.HttpPort}/app";
+        var (_, last) = await SqliteApi.WriteAsync([node], "REPLACE INTO t VALUES('b')");
+        await CompactedAsync();
+
+        using (var refused = NodeProcess.Start(_log, ["sqlite", "import", "-replace", "-exact", "-timestamp", moment, url, url]))
+        {
+            Assert.Equal(1, await refused.ExitCodeAsync());
+            Assert.Contains("cannot be restored exactly", string.Join('\n', refused.Errors));
+        }
+
+        Assert.Equal("a,b", SqliteFile.Query(await SqliteApi.ReplicaAsync(node, last), Values));
+        using var import = NodeProcess.Start(
+            _log, ["sqlite", "import", "-replace", "-exact", "-timestamp", moment, "-archive", Archive, url, url]);
+        Assert.True(await import.ExitCodeAsync() == 0, _log.Tail());
+        Assert.Equal("a", await RestoreAsync(node));
+
+        Task CompactedAsync() => Poll.UntilAsync("one sync is left", async () =>
+            (await SqliteApi.Http.GetStringAsync(SqliteApi.UrlOf(node) + "/ltx/0")).Split("minTxid").Length == 2 ? null : "more are");
+    }
+
     public void Dispose() => _folder.Dispose();
 
     /// <summary>Afterwards everything so far is in data files, and an absent replica can return only by a resync.</summary>

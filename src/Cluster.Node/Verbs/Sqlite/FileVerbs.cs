@@ -25,6 +25,7 @@ internal static class FileVerbs
         command.Arguments[0].Description = "A SQLite file, a replica's folder or URL (s3, abs, gs), or cluster://HOST:PORT/NAME.";
         command.Add(url);
         command.Add(replace);
+        var archive = new ArchiveFallback(command);
         SetAction(command, async (parsed, cancellation) =>
         {
             using var target = new DatabaseUpload(parsed.GetRequiredValue(url), parsed.GetValue(replace));
@@ -32,6 +33,7 @@ internal static class FileVerbs
             try
             {
                 string file = Path.Combine(folder.FullName, "restored.db"), copy = Path.Combine(folder.FullName, "copy.db");
+                var fallback = archive.IsGiven(parsed, at, name) ? archive : null;
                 if (at is { TxId: null, Timestamp: null } && File.Exists(name))
                 {
                     file = Path.GetFullPath(name);
@@ -39,7 +41,7 @@ internal static class FileVerbs
                 else
                 {
                     await using var store = source.Open(parsed, out _);
-                    name = await RestoreAsync(store, file, at, cancellation).ConfigureAwait(false);
+                    name = await RestoreAsync(parsed, store, fallback, file, at, cancellation).ConfigureAwait(false);
                 }
 
                 Copy(file, copy);
@@ -64,12 +66,14 @@ internal static class FileVerbs
         var url = new Argument<string>("url") { Description = UrlHelp };
         var file = new Argument<string>("file") { Description = "The file to create." };
         var command = new Command("export", "Copies a database of the cluster into a file, as it is or as it was.") { url, file };
-        var state = new StateOptions(command, "Exports");
+        var (state, archive) = (new StateOptions(command, "Exports"), new ArchiveFallback(command));
         SetAction(command, async (parsed, cancellation) =>
         {
             await using IReplicaStore store = new PageLogStore(new HttpPageLog(parsed.GetRequiredValue(url)));
             string path = SqliteRestoreVerb.OutputPath(parsed.GetRequiredValue(file), file.Name);
-            return $"exported {await RestoreAsync(store, path, state.Parse(parsed), cancellation).ConfigureAwait(false)} to {path}";
+            var at = state.Parse(parsed);
+            var fallback = archive.IsGiven(parsed, at, store.Address) ? archive : null;
+            return $"exported {await RestoreAsync(parsed, store, fallback, path, at, cancellation).ConfigureAwait(false)} to {path}";
         });
         return command;
     }
@@ -90,11 +94,17 @@ internal static class FileVerbs
             }
         });
 
-    private static async Task<string> RestoreAsync(IReplicaStore store, string path, SqliteRestoreOptions at, CancellationToken end)
+    private static async Task<string> RestoreAsync(
+        ParseResult parsed, IReplicaStore store, ArchiveFallback? archive, string path, SqliteRestoreOptions at, CancellationToken end)
     {
         try
         {
             return SqliteRestoreVerb.Describe((await SqliteRestore.RestoreAsync(store, path, at, end).ConfigureAwait(false))!);
+        }
+        catch (SqliteRestoreException e) when (archive is not null && e.Problem != SqliteRestoreProblem.OutputExists)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine($"cluster: reading the archive, because the cluster says: {e.Message}");
+            return SqliteRestoreVerb.Describe(await archive.RestoreAsync(parsed, store.Address, path, at, end).ConfigureAwait(false));
         }
         catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NoBackup && store is PageLogStore log)
         {

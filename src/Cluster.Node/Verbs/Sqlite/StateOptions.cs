@@ -13,13 +13,17 @@ internal sealed partial class StateOptions
 {
     private readonly Option<string> _txId = new("--txid") { HelpName = "TXID" };
     private readonly Option<string> _timestamp = new("--timestamp") { HelpName = "TIME" };
+    private readonly Option<bool>? _exact;
 
-    public StateOptions(Command addTo, string verb)
+    public StateOptions(Command addTo, string verb, bool offersExact = true)
     {
         _txId.Description = $"{verb} this TXID: 16 hexadecimal digits, as `sqlite ltx` prints them.";
         _timestamp.Description = $"{verb} the last state before this time, such as 2026-01-31T09:15:00Z.";
         addTo.Add(_txId);
         addTo.Add(_timestamp);
+        if (!offersExact) return;
+        _exact = new("--exact") { Description = "With -timestamp: fails if the state would lack a change from before that time." };
+        addTo.Add(_exact);
     }
 
     public static T? Read<T>(ParseResult parsed, Option<string> option, Func<string, T?> parse, string expected)
@@ -36,9 +40,11 @@ internal sealed partial class StateOptions
         {
             TxId = Read(parsed, _txId, ParseTxId, "16 hexadecimal digits above zero, such as 000000000000001a for 26"),
             Timestamp = Read(parsed, _timestamp, ParseTime, "a time with its zone, such as 2026-01-31T09:15:00Z"),
+            IsExact = _exact is not null && parsed.GetValue(_exact),
             Warning = text => parsed.InvocationConfiguration.Error.WriteLine($"cluster: warning: {text}"),
         };
         if (options is { TxId: not null, Timestamp: not null }) throw new SettingsException("cannot specify both -txid and -timestamp");
+        if (options is { IsExact: true, Timestamp: null }) throw new SettingsException("-exact needs -timestamp");
         return options;
     }
 

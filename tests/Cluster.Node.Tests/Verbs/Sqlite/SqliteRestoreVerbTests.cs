@@ -20,6 +20,7 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData("-config CONFIG -if-db-not-exists -if-replica-exists OUT", 13)]
     [InlineData("-txid 000000000000000A -integrity-check FULL -parallelism=2 -o OUT URL", 10)]
     [InlineData("--timestamp 2026-11-21T06:06:27.300000000+01:00 -o OUT URL", 2)]
+    [InlineData("-exact --timestamp 2026-11-21T06:06:27.300000000+01:00 -o OUT URL", 2)]
     public async Task Restore_creates_the_requested_state_and_never_overwrites_it(string flags, int id)
     {
         Assert.StartsWith($"restored TXID {id:x16}", await RunAsync(0, $"restore {flags}"));
@@ -42,6 +43,8 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData(1, "restore -o FOLDER URL", "path of a file")]
     [InlineData(1, "restore -txid 10 -o OUT URL", "16 hexadecimal digits")]
     [InlineData(1, "restore -timestamp 2026-11-21T06:00:00 -o OUT URL", "zone")]
+    [InlineData(1, "restore -exact -o OUT URL", "needs -timestamp")]
+    [InlineData(1, "import -archive FOLDER URL cluster://127.0.0.1:1/app", "-archive needs -exact")]
     [InlineData(1, "restore -f -txid 0000000000000001 -o OUT URL", "cannot be combined")]
     [InlineData(1, "restore -f -follow-interval 0s -o OUT URL", "duration")]
     [InlineData(1, "restore -parallelism 0 -o OUT URL", "1 to 256")]

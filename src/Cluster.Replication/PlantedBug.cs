@@ -66,4 +66,7 @@ internal enum PlantedBug : byte
 
     /// <summary>A reader's acknowledgements count towards the majority.</summary>
     ReaderCountsForQuorum = 52,
+
+    /// <summary>A lease lasts for the leader's own election timeout, although a voter may have a shorter one.</summary>
+    LeaseFromOwnTimeout = 60,
 }

@@ -32,7 +32,7 @@ public sealed partial class ReplicaCore
     /// A node's failover lasts as long as the longest delay among its shards. The random part can be short, because candidates yield.
     /// </summary>
     private long ElectionDelay() =>
-        (_clockIsWrong ? ClockCampaignTimeouts : AwaitsFirstVoter ? 2 : 1) * _settings.ElectionTimeoutMicros
+        (_clockIsWrong ? ClockCampaignTimeouts : AwaitsFirstVoter ? 2 : 1) * _settings.StickyMicros
             + _random.Between(0, _settings.ElectionTimeoutMicros / 4);
 
     private bool AwaitsFirstVoter => _term.IsNone && _settings.PrefersFirstVoter && Configuration.Voters[0].Node != _self;
@@ -65,8 +65,8 @@ public sealed partial class ReplicaCore
             return true;
         if (Configuration.Majority == 1)
             return false;
-        return now - _startedAt < _settings.ElectionTimeoutMicros
-            || (_suspicion.Since is null && _heardLeaderAt != long.MinValue && now - _heardLeaderAt < _settings.ElectionTimeoutMicros);
+        return now - _startedAt < _settings.StickyMicros
+            || (_suspicion.Since is null && _heardLeaderAt != long.MinValue && now - _heardLeaderAt < _settings.StickyMicros);
     }
 
     public void Receive(Guid from, in VoteRequest request, long now)

@@ -23,7 +23,7 @@ public sealed partial class ReplicaCore
     /// <summary>It has heard no leader for an election timeout, and its log and state are durable.</summary>
     public bool IsAdrift(long now) =>
         _role != ReplicaRole.Leader && !_parked && !_stopped && !InFlux && _knowsTime && PromisesDurable && _flushed == _last
-        && now - Math.Max(_startedAt, _heardLeaderAt) >= _settings.ElectionTimeoutMicros;
+        && now - Math.Max(_startedAt, _heardLeaderAt) >= _settings.StickyMicros;
 
     /// <summary>
     /// R19: leads as the only voter, in a term and with incarnations above those of all nodes. The other members become new learners.

@@ -8,17 +8,17 @@ public enum ReadMode : byte
     Quorum = 0,
 
     /// <summary>
-    /// By the voters' promise not to vote for one minimum election timeout after hearing from the leader. An expired lease falls back to a
-    /// round trip. Needs clocks that run during suspend and drift within the bound.
+    /// By the voters' promise not to vote for 100 ms after hearing from the leader. An expired lease falls back to a round trip.
+    /// Needs clocks that run during suspend and drift within the bound.
     /// </summary>
     Lease = 1,
 }
 
 // Lease reads (R7).
 // Invariant L1: while LeaseHolds(now) is true, no other replica has been elected in a higher term.
-// Each voter of a majority has echoed a stamp, so it heard from this leader after the stamp was issued. It then grants no vote for the
-// minimum election timeout, even after a restart. The lease is shorter and starts earlier, at the stamp. Any electing majority contains
-// one of these voters or the leader, which does not vote while it leads.
+// Each voter of a majority has echoed a stamp, so it heard from this leader after the stamp was issued. It then grants no vote for
+// PromiseMicros, even after a restart (R21). The lease is shorter and starts earlier, at the stamp. Any electing majority contains one of
+// these voters or the leader, which does not vote while it leads. The leader's own election timeout says nothing about theirs.
 // Two ways around stickiness end the lease. One is a transfer vote, which needs a TimeoutNow from this leader. The other is a
 // configuration without this leader, whose only voter could elect itself. The third, LeaderSuspicion, needs a leader without a lease.
 // A crash ends the leadership and the lease.

@@ -26,7 +26,7 @@ public sealed partial class ReplicaCore
         }
         else if (isLeader)
         {
-            long earliest = Math.Max(now, _heardLeaderAt + _settings.ElectionTimeoutMicros);
+            long earliest = Math.Max(now, _heardLeaderAt + _settings.StickyMicros);
             _electionAt = Math.Min(_electionAt, earliest + _random.Between(0, _settings.ElectionTimeoutMicros / 32));
         }
 

@@ -1,14 +1,23 @@
 namespace Cluster.Actors.Shards.Core;
 
-/// <summary>Times are monotonic µs. All replicas of a shard should have the same settings.</summary>
+/// <summary>Times are monotonic µs. The replicas of a shard may have different settings.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaSettings
 {
+    /// <summary>
+    /// Every replica grants no vote for at least this long after it has heard a leader or started (R21). No release permits a shorter
+    /// election timeout, so this holds whatever a voter's build and settings are, also if it restarts with others. Never lower it.
+    /// </summary>
+    internal const long PromiseMicros = 100_000;
+
     /// <summary>
     /// The minimum election timeout. A replica grants no vote for this long after hearing from a leader. A leader steps down after this
     /// long without a majority. A replica starts an election after a random 1 to 1.25 times this.
     /// </summary>
     public long ElectionTimeoutMicros { get; init; } = 1_000_000;
+
+    /// <summary>The wait of R2.</summary>
+    internal long StickyMicros => Math.Max(ElectionTimeoutMicros, PromiseMicros);
 
     /// <summary>Record bytes in one answer; at least one part of a record always fits.</summary>
     public int AnswerBytesMax { get; init; } = 64 * 1024;
@@ -38,7 +47,7 @@ public sealed record ReplicaSettings
     public ReadMode Reads { get; init; } = ReadMode.Quorum;
 
     /// <summary>
-    /// The permitted difference in clock speed, by which the lease is shorter than the election timeout. Real clocks stay below 0.1 %. The
+    /// The permitted difference in clock speed, by which the lease is shorter than the voters' promise. Real clocks stay below 0.1 %. The
     /// rest covers suspended virtual machines whose clock catches up late.
     /// </summary>
     public int ClockDriftPercent { get; init; } = 10;
@@ -53,7 +62,8 @@ public sealed record ReplicaSettings
     public long HeartbeatMicros => ElectionTimeoutMicros / 3;
 
     /// <summary>The length of the lease, from the send stamp that a majority has echoed (R7).</summary>
-    public long LeaseMicros => ElectionTimeoutMicros - ElectionTimeoutMicros / 100 * ClockDriftPercent;
+    public long LeaseMicros =>
+        (Planted == PlantedBug.LeaseFromOwnTimeout ? ElectionTimeoutMicros : PromiseMicros) / 100 * (100 - ClockDriftPercent);
 
     /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/> and <see cref="Pull.Continues"/>.</summary>
     internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
@@ -71,7 +81,7 @@ public sealed record ReplicaSettings
         Invariant.Check(TimelineEntriesMax >= 1, "a timeline answer holds at least an entry");
         Invariant.Check(CommitNoticeMicros >= 0 && FlushLagMicrosMax > 0 && FlushLagBytesMax > 0, "limits are positive");
         Invariant.Check(ClockDriftPercent is > 0 and < 100 && TransferMicros > 0,
-            "the drift bound is a part of the election timeout, and a transfer takes time");
+            "the drift bound is a part of the promise, and a transfer takes time");
         return this;
     }
 }

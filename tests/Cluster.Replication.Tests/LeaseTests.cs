@@ -34,10 +34,26 @@ public sealed class LeaseTests
         Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
     }
 
-    [Fact]
+    [Theory, InlineData(100_000), InlineData(3_000_000)]
     [Trait("Guarantee", "G16")]
-    public void The_lease_ends_before_a_voter_with_a_faster_clock_may_vote_again() =>
-        Assert.Equal(900_000, Lease.LeaseMicros);
+    public void The_lease_ends_before_a_voter_with_the_shortest_timeout_and_a_faster_clock_may_vote_again(long ownTimeout) =>
+        Assert.Equal(90_000, (Lease with { ElectionTimeoutMicros = ownTimeout }).LeaseMicros);
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_voter_keeps_its_promise_after_a_start_or_a_contact_however_short_its_own_timeout_is(bool hearsLeader)
+    {
+        var voter = new TestReplica(TestReplica.Voters(3), 1, settings: new ReplicaSettings { ElectionTimeoutMicros = 10_000 });
+        if (hearsLeader)
+        {
+            voter.Now += TestReplica.ElectionTimeout;
+            voter.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(3), voter.Now));
+        }
+
+        Assert.Empty(voter.TickAfter(ReplicaSettings.PromiseMicros - 1).Sent<VoteRequest>());
+        Assert.Empty(voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4), voter.Now)).Sent<VoteReply>());
+        voter.Now += 1;
+        Assert.True(voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4), voter.Now)).Last<VoteReply>().Granted);
+    }
 
     [Fact]
     public void Stamps_that_ran_ahead_of_the_clock_do_not_lengthen_the_lease()

@@ -1,5 +1,4 @@
 using Cluster.Simulation.Clients;
-using Cluster.Simulation.Nodes;
 using Cluster.Simulation.Scripts;
 using Cluster.Storage.Keys;
 
@@ -16,15 +15,7 @@ internal static class StaleRead
         script.Until(() => world.Moves.Checker.IsSealed(script.Shard.Id));
         script.Until(() => world.Shards[1..].All(static child => child.Checker.Committed.Last.Mark?.Phase == MovePhase.Open));
         var key = world.Clients.NewKey(0, KeyWorkload.Register);
-        Execute(script.Followers[0], OperationKind.Set);
-        script.Pass(1); // At the same instant, the two would count as concurrent.
-        Execute(script.Leader, OperationKind.Get);
-
-        void Execute(SimulatedReplica at, OperationKind kind)
-        {
-            var operation = world.Clients.NewOperation(key, kind);
-            key.Add(operation);
-            script.Send(at.Node, operation)();
-        }
+        script.Execute(script.Followers[0].Node, key, OperationKind.Set)();
+        script.Execute(script.Leader.Node, key, OperationKind.Get)();
     }
 }

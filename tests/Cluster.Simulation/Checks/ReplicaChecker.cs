@@ -200,6 +200,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         }
 
         _votes.HasTerm(core.Term);
+        shard.Checker.Leases.Check(replica);
         _incarnation = core.Incarnation;
         if (!_isTruncating)
         {

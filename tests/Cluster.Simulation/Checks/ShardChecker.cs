@@ -36,6 +36,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
 
     public RestChecker Rests => field ??= new RestChecker(world, Committed, _leaders);
 
+    public LeaseChecker Leases { get; } = new(world, shard);
+
     public SessionChecker Sessions { get; } = new(world);
 
     public int Elections => _leaders.Count;
@@ -63,6 +65,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         world.Coverage.ElectionsApart += replica.Node.IsCurrent ? 0 : 1;
         if (!_leaders.TryAdd(term, (replica.Node.Index, world.Loop.Now)))
             world.Fail($"{replica}: leads term {term}, which node {_leaders[term].Node} has led");
+        Leases.Elected(term);
 
         if (_leaders.TryGetValue(new Term(term.Value - 25), out var earlier) && world.Loop.Now - earlier.ElectedAt < 1_000_000)
             world.Fail($"{replica}: leadership circles, with 25 elections in one second");

@@ -155,7 +155,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
 
     private ReplicaStart Starting(ReplicaStart start)
     {
-        start = start with { Settings = _world.Settings.Adjust(start.Settings) };
+        start = start with { Settings = _world.Settings.Adjust(start.Settings, Node.Index) };
         start = _world.Bugs?.Starting(this, start) ?? start;
         Checker.Started(this, start);
         return start;

@@ -113,6 +113,15 @@ internal sealed class Script(SimulatedWorld world)
         node, batch => ValueCodec.Add(batch, operation),
         replies => world.Clients.Complete(operation, world.Clients.OutcomeOf(operation, replies, 0), replies, 0));
 
+    /// <summary>Sends an operation that the key's history includes.</summary>
+    public Func<string> Execute(SimulatedNode node, HistoryKey key, OperationKind kind)
+    {
+        Pass(1); // At the same instant, it would count as concurrent with the last one.
+        var operation = world.Clients.NewOperation(key, kind);
+        key.Add(operation);
+        return Send(node, operation);
+    }
+
     /// <param name="key">By default always the same, so that the older values are garbage.</param>
     public Func<string> SendWrite(SimulatedNode node, int bytes, HistoryKey? key = null)
     {

@@ -21,6 +21,8 @@ internal sealed class DrawnSettings
     public const long HeartbeatMicros = ElectionTimeoutMicros / 3;
     public const int LargeBatchBytes = 1024;
 
+    private static readonly long[] UnequalTimeouts = [ReplicaSettings.PromiseMicros, 300_000, ElectionTimeoutMicros, 1_400_000];
+
     private readonly SimulationRandom _random;
     private readonly EpochDomain _epochs = new();
     private readonly PlantedBug _coreBug;
@@ -29,6 +31,7 @@ internal sealed class DrawnSettings
     private readonly bool _hasTightLimits;
     private readonly bool _electsEarly;
     private readonly bool _mixesReads;
+    private readonly bool _hasUnequalTimeouts;
 
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
@@ -37,6 +40,7 @@ internal sealed class DrawnSettings
         _electsEarly = options.ElectsEarly;
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
         _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
+        _hasUnequalTimeouts = options.HasUnequalTimeouts ?? (isWild && options.Seed % 19 < 5);
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
@@ -99,8 +103,14 @@ internal sealed class DrawnSettings
 
     public long WalKeepBytes { get; }
 
-    public ReplicaSettings Adjust(ReplicaSettings core) => core with
+    /// <summary>For a script: by node, the election timeout from its next start on.</summary>
+    public Dictionary<int, long> Timeouts { get; } = [];
+
+    public ReplicaSettings Adjust(ReplicaSettings core, int node) => core with
     {
+        ElectionTimeoutMicros = _hasUnequalTimeouts
+            ? _random.Pick(UnequalTimeouts)
+            : Timeouts.GetValueOrDefault(node, core.ElectionTimeoutMicros),
         TimelineEntriesMax = _timelineEntriesMax,
         Planted = _coreBug,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,

@@ -66,6 +66,9 @@ internal sealed record SimulationOptions
 
     public ReadMode? Reads { get; init; }
 
+    /// <summary>A replica draws its election timeout at each start. Null: in five of nineteen seeds with all faults.</summary>
+    public bool? HasUnequalTimeouts { get; init; }
+
     /// <summary>Some clients use, flush and swap numbered databases.</summary>
     public bool? HasDatabases { get; init; }
 

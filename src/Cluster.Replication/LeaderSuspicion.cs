@@ -1,8 +1,9 @@
 namespace Cluster.Replication;
 
 /// <summary>
-/// Decides whether a closed connection releases a voter from the wait of R2. Only a lease needs that wait for safety, so the leader must
-/// have said that it has none. Leases of earlier terms ended before its election. Nothing is durable: a restarted replica waits.
+/// Decides when a closed connection releases a voter from the wait of R2. Only a lease needs that wait for safety, so the leader must
+/// have said how much it needs. Leases of earlier terms ended before its election. Nothing is durable: a restarted replica
+/// waits.
 /// </summary>
 internal sealed class LeaderSuspicion(ReplicaSettings settings)
 {
@@ -11,14 +12,18 @@ internal sealed class LeaderSuspicion(ReplicaSettings settings)
 
     private readonly Dictionary<Guid, (long First, long Last)> _closings = [];
     private readonly Dictionary<Guid, long> _processes = [];
-    private Term _termWithoutLease;
+    private (Term Term, long Micros) _needed;
 
-    /// <summary>When the voter was released, µs. Null again once it hears a leader.</summary>
-    public long? Since { get; private set; }
+    /// <summary>By then the promises of the other voters have ended too, if the leader is dead.</summary>
+    private long _allReleasedAt;
 
-    public void LeaderHasNoLease(Term term) => _termWithoutLease = term;
+    /// <summary>When the voter is released, µs. Null again once it hears a leader.</summary>
+    public long? ReleasedAt { get; private set; }
 
-    public void LeaderHeard() => Since = null;
+    /// <summary>The leader of that term relies on a voter for this long after their last contact.</summary>
+    public void LeaderNeeds(Term term, long promiseMicros) => _needed = (term, promiseMicros);
+
+    public void LeaderHeard() => ReleasedAt = null;
 
     /// <summary>Another process than before proves that the earlier closings were true hints.</summary>
     public void Linked(Guid peer, long process)
@@ -27,8 +32,8 @@ internal sealed class LeaderSuspicion(ReplicaSettings settings)
         _processes[peer] = process;
     }
 
-    /// <summary>Returns true if that releases the voter.</summary>
-    public bool Closed(Guid peer, bool isLeader, Term term, long now)
+    /// <summary>Returns true if that releases the voter, now or at the end of its promise.</summary>
+    public bool Closed(Guid peer, bool isLeader, Term term, long heardLeaderAt, long now)
     {
         long timeout = settings.ElectionTimeoutMicros;
         long first = _closings.TryGetValue(peer, out var seen) && now - seen.Last < FlapTimeouts * timeout ? seen.First : now;
@@ -36,13 +41,14 @@ internal sealed class LeaderSuspicion(ReplicaSettings settings)
 
         // A dead peer's last frames may be handled after the first report, which then comes once more.
         bool flaps = now - first > timeout / 8;
-        bool mayHaveLease = term != _termWithoutLease && settings.Planted != PlantedBug.HintHonouredUnderLease;
-        if (!isLeader || flaps || mayHaveLease) return false;
-        Since = now;
+        if (!isLeader || flaps || term != _needed.Term) return false;
+        long promise = settings.Planted == PlantedBug.HintHonouredUnderLease ? 0 : _needed.Micros;
+        ReleasedAt = heardLeaderAt + promise;
+        _allReleasedAt = now + promise;
         return true;
     }
 
-    /// <summary>The other voters are released within moments, so pre-votes are repeated soon, at doubling intervals.</summary>
+    /// <summary>Pre-votes are repeated soon. The intervals double only once all voters should be released.</summary>
     public long Shorten(long pause, long now) =>
-        Since is { } since ? Math.Min(pause, Math.Max(settings.ElectionTimeoutMicros / 32, now - since)) : pause;
+        ReleasedAt is null ? pause : Math.Min(pause, Math.Max(settings.ElectionTimeoutMicros / 32, now - _allReleasedAt));
 }

@@ -32,6 +32,9 @@ internal sealed class MemberProgress(Member member, bool voter, PullWindow windo
     /// <summary>When that echo arrived, µs. Leases must use the send time instead.</summary>
     public long EchoReceivedAt { get; set; }
 
+    /// <summary>Faster voters have confirmed the last read, so the next one does not ask this one (R23).</summary>
+    public bool IsSpared { get; set; }
+
     /// <summary>The LSN that ends a learner's current catch-up round. None before the first round.</summary>
     public Lsn RoundTarget { get; set; }
 

@@ -134,6 +134,9 @@ public record struct PullAnswer
     /// <summary>The leader relies on no lease in this whole term (R2).</summary>
     internal bool HasNoLease { get; set; }
 
+    /// <summary>In this whole term its lease rests only on the promise of R21. Up to 0.4.0 it lasted an election timeout.</summary>
+    internal bool HasShortLease { get; set; }
+
     /// <summary>No pull has asked for it. It starts where the reply before it ends, and has the number of the newest pull.</summary>
     internal bool IsAhead { get; set; }
 
@@ -182,6 +185,9 @@ public record struct VoteRequest : IShardMessage
     /// The term whose leader is transferring leadership to the sender, or none. A voter in that term skips stickiness (R2).
     /// </summary>
     public Term TransferFrom { get; set; }
+
+    /// <summary>The <see cref="TimeoutNow.VoidFrom"/> of that transfer.</summary>
+    internal long TransferVoidFrom { get; set; }
 }
 
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -203,13 +209,14 @@ public record struct VoteReply : IShardMessage
     public bool Doubtful { get; set; }
 }
 
-/// <summary>
-/// Orders the target of a leadership transfer to start an election (R2). The sender has no lease for the rest of the term.
-/// </summary>
+/// <summary>Orders the target of a leadership transfer to start an election (R2). The sender has given up its lease.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public record struct TimeoutNow : IShardMessage
 {
     public Term Term { get; set; }
+
+    /// <summary>The order is void for a replica that has heard this stamp or a later one from the sender (R25). 0: never.</summary>
+    internal long VoidFrom { get; set; }
 }
 
 /// <summary>Sent by a leader to members that are not pulling: after its election, at each heartbeat and when it resigns.</summary>

@@ -55,7 +55,7 @@ internal enum PlantedBug : byte
     /// <summary>A leader begins a change of the configuration while an earlier one is not committed.</summary>
     TwoChangesAtOnce = 18,
 
-    /// <summary>A closed connection releases a voter although its leader may have a lease.</summary>
+    /// <summary>A closed connection releases a voter at once, although its leader may have a lease.</summary>
     HintHonouredUnderLease = 42,
 
     /// <summary>A reply that was sent ahead is applied although a reply before it is missing.</summary>
@@ -69,4 +69,28 @@ internal enum PlantedBug : byte
 
     /// <summary>A lease lasts for the leader's own election timeout, although a voter may have a shorter one.</summary>
     LeaseFromOwnTimeout = 60,
+
+    /// <summary>A learner's endorsement confirms a read.</summary>
+    EndorsedByLearner = 61,
+
+    /// <summary>A replica that is in doubt endorses under the incarnation that it has lost.</summary>
+    EndorsedByOldIncarnation = 62,
+
+    /// <summary>An endorsement counts as an echo, and so confirms other reads too.</summary>
+    EndorsementCountsAsEcho = 63,
+
+    /// <summary>An endorsed read does not wait for the commit of the no-op.</summary>
+    EndorsementSkipsNoOp = 64,
+
+    /// <summary>A voter whose leader's connection has closed refuses others during its promise, but votes for itself.</summary>
+    CampaignDuringPromise = 65,
+
+    /// <summary>A replica that has just started votes at once.</summary>
+    PromiseForgottenAtRestart = 66,
+
+    /// <summary>The lease is compared with a reading of the clock from before the read.</summary>
+    LeaseCheckedWithOldClock = 67,
+
+    /// <summary>Voters obey a transfer that their leader has given up.</summary>
+    VoidTransferObeyed = 68,
 }

@@ -11,12 +11,16 @@ namespace Cluster.Actors.Shards.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReleaseQueue<T>
 {
-    private readonly record struct Entry(T Item, ReplyDependency Dependency);
+    private readonly record struct Entry(T Item, ReplyDependency Dependency, bool OnlyReads = false);
 
     private readonly LsnHeap<Entry> _uncommitted = new();
     private readonly LsnHeap<Entry> _unflushed = new();
     private readonly PolicyWaiters<Entry> _unfulfilled = new();
     private readonly Queue<T> _unticketed = new();
+
+    /// <summary>A lease may confirm these in place of a round.</summary>
+    private readonly Queue<T> _unticketedReads = new();
+
     private readonly Queue<(T Item, long Ticket)> _unconfirmed = new();
     private readonly Queue<T> _released = new();
     private Lsn _commit;
@@ -24,12 +28,26 @@ public sealed class ReleaseQueue<T>
     private long _lastTicket;
 
     public int Count =>
-        _uncommitted.Count + _unflushed.Count + _unfulfilled.Count + _unticketed.Count + _unconfirmed.Count + _released.Count;
+        _uncommitted.Count + _unflushed.Count + _unfulfilled.Count + _unticketed.Count + _unticketedReads.Count + _unconfirmed.Count
+        + _released.Count;
 
     /// <summary>Replies wait for a leadership round that starts now.</summary>
-    public bool WantsTicket => _unticketed.Count > 0;
+    public bool WantsTicket => _unticketed.Count > 0 || WantsLease;
+
+    /// <summary>Some of them only read.</summary>
+    internal bool WantsLease => _unticketedReads.Count > 0;
 
     public void Add(T item, in ReplyDependency dependency) => Advance(new Entry(item, dependency));
+
+    /// <summary>For an item without any write, which a lease may confirm (R24).</summary>
+    internal void AddRead(T item, in ReplyDependency dependency) => Advance(new Entry(item, dependency, OnlyReads: true));
+
+    /// <summary>The lease holds now.</summary>
+    internal void LeaseHeld()
+    {
+        while (_unticketedReads.TryDequeue(out T? item))
+            _released.Enqueue(item);
+    }
 
     public void CommitAdvanced(Lsn commit)
     {
@@ -70,7 +88,7 @@ public sealed class ReleaseQueue<T>
     {
         Invariant.Check(ticket > 0 && ticket >= _lastTicket, "tickets of one term do not fall");
         _lastTicket = ticket;
-        while (_unticketed.TryDequeue(out T? item))
+        while (_unticketed.TryDequeue(out T? item) || _unticketedReads.TryDequeue(out item))
             _unconfirmed.Enqueue((item, ticket));
     }
 
@@ -89,7 +107,7 @@ public sealed class ReleaseQueue<T>
         _commit = Lsn.None;
         _flushed = Lsn.None;
         _lastTicket = 0;
-        if (_unticketed.TryDequeue(out item))
+        if (_unticketed.TryDequeue(out item) || _unticketedReads.TryDequeue(out item))
             return true;
         if (_unconfirmed.TryDequeue(out var unconfirmed))
         {
@@ -125,7 +143,7 @@ public sealed class ReleaseQueue<T>
     private void Confirm(in Entry entry)
     {
         if (entry.Dependency.Leadership)
-            _unticketed.Enqueue(entry.Item);
+            (entry.OnlyReads ? _unticketedReads : _unticketed).Enqueue(entry.Item);
         else
             _released.Enqueue(entry.Item);
     }

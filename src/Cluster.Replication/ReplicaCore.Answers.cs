@@ -126,6 +126,7 @@ public sealed partial class ReplicaCore
         Head = _last,
         SentAt = NextStamp(now),
         HasNoLease = _settings.Reads == ReadMode.Quorum && _settings.AllowsLevel7(),
+        HasShortLease = _settings.Reads == ReadMode.Lease && _settings.AllowsLevel9(),
     };
 
     private void SendAnswer(MemberProgress member, in PullAnswer answer, long now)

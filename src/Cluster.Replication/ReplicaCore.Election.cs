@@ -65,15 +65,22 @@ public sealed partial class ReplicaCore
             return true;
         if (Configuration.Majority == 1)
             return false;
-        return now - _startedAt < _settings.StickyMicros
-            || (_suspicion.Since is null && _heardLeaderAt != long.MinValue && now - _heardLeaderAt < _settings.StickyMicros);
+        return HasJustStarted(now) || now < BoundUntil;
     }
+
+    private bool HasJustStarted(long now) =>
+        now - _startedAt < _settings.StickyMicros && _settings.Planted != PlantedBug.PromiseForgottenAtRestart;
+
+    /// <summary>Until then the last contact with a leader keeps this replica from voting, also for itself (R2, R21).</summary>
+    private long BoundUntil => _heardLeaderAt == long.MinValue
+        ? long.MinValue
+        : Math.Min(_heardLeaderAt + _settings.StickyMicros, _suspicion.ReleasedAt ?? long.MaxValue);
 
     public void Receive(Guid from, in VoteRequest request, long now)
     {
         if (_stopped || from == _self)
             return;
-        bool transfer = IsTransfer(request);
+        bool transfer = IsTransfer(request, now);
         if (request.Term > _term && !request.PreVote)
         {
             // The term is not adopted either, because that would depose a working leader.
@@ -197,6 +204,12 @@ public sealed partial class ReplicaCore
             return;
         }
 
+        if (now < BoundUntil && _settings.Planted != PlantedBug.CampaignDuringPromise)
+        {
+            _electionAt = BoundUntil;
+            return;
+        }
+
         // A pre-vote is harmless, so it is repeated soon. Other voters may still be sticky.
         _electionAt = now + _suspicion.Shorten(PreVotePause(), now);
         ForgetLeaderContact();
@@ -206,10 +219,10 @@ public sealed partial class ReplicaCore
         AskForVotes(preVote: true);
     }
 
-    /// <summary>In a leadership transfer, <paramref name="transferFrom"/> is the old leader's term.</summary>
-    private void StartElection(long now, Term transferFrom = default)
+    /// <summary>In a leadership transfer, <paramref name="order"/> is the old leader's.</summary>
+    private void StartElection(long now, TimeoutNow order = default)
     {
-        _transferFrom = transferFrom;
+        _order = order;
         _term = _term.Next;
         _vote = _self;
         _heldVote = null;
@@ -246,7 +259,8 @@ public sealed partial class ReplicaCore
                 LastLsn = _last,
                 LastTerm = LastTerm,
                 Round = _voteRound,
-                TransferFrom = preVote ? Term.None : _transferFrom,
+                TransferFrom = preVote ? Term.None : _order.Term,
+                TransferVoidFrom = preVote ? 0 : _order.VoidFrom,
             });
         }
     }

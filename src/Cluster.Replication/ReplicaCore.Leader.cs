@@ -108,7 +108,7 @@ public sealed partial class ReplicaCore
     {
         _members = [];
         _noOp = Lsn.None;
-        _timeoutNowSent = false;
+        _leaseFrom = 0;
         _changing = false;
         ForgetTransfer();
         ForgetReads();
@@ -132,6 +132,7 @@ public sealed partial class ReplicaCore
             MemberProgress progress =
                 MemberOf(member.Node, member.Incarnation) ?? new MemberProgress(member, isVoter, new PullWindow(_settings));
             progress.IsVoter = isVoter;
+            progress.IsSpared = false;
             progress.IsReader = Configuration.IsReader(member.Node);
             progress.Region = RegionOf(member.Node);
             members.Add(progress);
@@ -178,6 +179,8 @@ public sealed partial class ReplicaCore
         if (!IsLeading)
             return;
         TryNextChange(now);
+        if (now >= ReadsOverdueAt)
+            AskAllVoters(now);
 
         foreach (MemberProgress member in _members)
         {
@@ -219,6 +222,8 @@ public sealed partial class ReplicaCore
         next = Math.Min(next, NextTransferTickAt());
         foreach (MemberProgress member in _members)
         {
+            if (member.IsSpared)
+                next = Math.Min(next, ReadsOverdueAt);
             next = Math.Min(next, member.HasPull ? AnswerDueAt(member) : member.SentAt + _settings.HeartbeatMicros);
             if (member.IsReader && member.PullAfter < _last && (member.HasPull || member.Window.HasRoom))
                 next = Math.Min(next, member.GathersUntil);

@@ -15,12 +15,12 @@ public enum ReadMode : byte
 }
 
 // Lease reads (R7).
-// Invariant L1: while LeaseHolds(now) is true, no other replica has been elected in a higher term.
+// Invariant L1: before LeaseUntil(), no other replica has been elected in a higher term.
 // Each voter of a majority has echoed a stamp, so it heard from this leader after the stamp was issued. It then grants no vote for
 // PromiseMicros, even after a restart (R21). The lease is shorter and starts earlier, at the stamp. Any electing majority contains one of
 // these voters or the leader, which does not vote while it leads. The leader's own election timeout says nothing about theirs.
 // Two ways around stickiness end the lease. One is a transfer vote, which needs a TimeoutNow from this leader. The other is a
-// configuration without this leader, whose only voter could elect itself. The third, LeaderSuspicion, needs a leader without a lease.
+// configuration without this leader, whose only voter could elect itself. The third, LeaderSuspicion, waits for the promise's end.
 // A crash ends the leadership and the lease.
 public sealed partial class ReplicaCore
 {
@@ -28,27 +28,41 @@ public sealed partial class ReplicaCore
     private long _stampLead;
 
     /// <summary>
-    /// Before this time <see cref="RequestRead"/> would confirm a read at once: under a lease, or for good as the only voter. Any input may
-    /// shorten it, and that must be known before the input's effects are executed.
+    /// Before this time a read needs no round: under a lease, or for good as the only voter. Any input may shorten it, and that must be
+    /// known before the input's effects are executed.
     /// </summary>
     internal long ConfirmedUntil =>
         Configuration.Voters.Length == 1 && IsLeading && _commit >= _noOp && Configuration.IsVoter(_self, _incarnation)
             ? long.MaxValue
             : LeaseUntil();
 
+    /// <inheritdoc cref="ReplicaSettings.RenewalMicros"/>
+    internal long RenewalMicros => _settings.RenewalMicros;
+
+    /// <summary>
+    /// Whether the reads that were evaluated so far need no round. It renews a lease that is half over. Not for writes that changed
+    /// nothing (R24). Take <paramref name="now"/> after the evaluation: an earlier reading may be from before a pause, and before the read.
+    /// </summary>
+    internal bool TryReadByLease(long now)
+    {
+        long until = ConfirmedUntil;
+        if ((_settings.Planted == PlantedBug.LeaseCheckedWithOldClock ? _lastStamp : now) >= until)
+            return false;
+        if (now >= until - RenewalMicros && !ReadsWait)
+            RequestRead(now);
+        return true;
+    }
+
     /// <summary>The end of the current lease, or MinValue.</summary>
     private long LeaseUntil()
     {
         if (_settings.Reads != ReadMode.Lease || !IsLeading || _commit < _noOp || !Configuration.IsVoter(_self, _incarnation))
             return long.MinValue;
-        if (_timeoutNowSent && _settings.Planted != PlantedBug.LeaseKeptAfterTimeoutNow)
-            return long.MinValue;
         long from = _settings.Planted == PlantedBug.LeaseFromReceiveTime
             ? MajorityOf(static member => member.EchoReceivedAt, long.MaxValue)
             : MajorityOf(static member => member.Echo, long.MaxValue);
-        return from == long.MaxValue ? from : from == 0 ? long.MinValue : from - _stampLead + _settings.LeaseMicros;
+        if (from == 0 || (from < _leaseFrom && _settings.Planted != PlantedBug.LeaseKeptAfterTimeoutNow))
+            return long.MinValue;
+        return from == long.MaxValue ? from : from - _stampLead + _settings.LeaseMicros;
     }
-
-    /// <summary>L1.</summary>
-    private bool LeaseHolds(long now) => now < LeaseUntil();
 }

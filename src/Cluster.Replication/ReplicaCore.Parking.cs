@@ -27,8 +27,7 @@ public sealed partial class ReplicaCore
                 return false;
             if (_role is ReplicaRole.Follower or ReplicaRole.Learner)
                 return _leader is not null && _pullOutstanding && !_needsResync;
-            return IsLeading && _transfer is null && !_changing && Configuration.Promoting == 0 && _readRequested <= _readConfirmed
-                && MembersRest();
+            return IsLeading && _transfer is null && !_changing && Configuration.Promoting == 0 && !ReadsWait && MembersRest();
         }
     }
 
@@ -68,6 +67,9 @@ public sealed partial class ReplicaCore
         if (!IsLeading || _term != term || sentAt > now)
             return;
         _lastStamp = Math.Max(_lastStamp, sentAt);
+        // T3: the member's replica has not seen this stamp.
+        if (_leaseFrom != 0)
+            _leaseFrom = Math.Max(_leaseFrom, sentAt + 1);
         foreach (MemberProgress member in _members)
         {
             if (member.Member.Node == node && sentAt > member.Echo)

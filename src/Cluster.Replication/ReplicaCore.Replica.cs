@@ -40,8 +40,8 @@ public sealed partial class ReplicaCore
         WakeForLeader(now);
         if (fromLeader && answer.Term == _term)
             HearLeader(from, answer.SentAt, now);
-        if (answer.HasNoLease)
-            _suspicion.LeaderHasNoLease(answer.Term);
+        if (answer.HasNoLease || answer.HasShortLease)
+            _suspicion.LeaderNeeds(answer.Term, answer.HasNoLease ? 0 : ReplicaSettings.PromiseMicros);
 
         if (!InFlux && (AnswersPull(answer) || IsLateAndApplied(answer)))
         {

@@ -1,7 +1,7 @@
 namespace Cluster.Actors.Shards.Core;
 
-// A closed connection suggests that the leader's process has ended. A voter that it releases asks for pre-votes at once, which
-// only other released voters grant (R2). Otherwise only the random part of the election timeout shrinks.
+// A closed connection suggests that the leader's process has ended. A voter that it releases asks for pre-votes as soon as its
+// promise has ended, and only other released voters grant them (R2). Otherwise only the random part of the election timeout shrinks.
 public sealed partial class ReplicaCore
 {
     private readonly LeaderSuspicion _suspicion;
@@ -20,7 +20,9 @@ public sealed partial class ReplicaCore
             return;
         Unpark(now);
         bool isLeader = _leader == peer && _role == ReplicaRole.Follower && _heardLeaderAt != long.MinValue;
-        if (_suspicion.Closed(peer, isLeader, _term, now) && !_clockIsWrong && !IsSticky(now))
+        if (IsLeading)
+            AskAllVoters(now);
+        if (_suspicion.Closed(peer, isLeader, _term, _heardLeaderAt, now) && !_clockIsWrong && !HasJustStarted(now))
         {
             Campaign(now);
         }

@@ -41,10 +41,12 @@ public enum TransferVerdict : byte
 // 0. The target catches up while clients are still served (T2).
 // 1. The leader stops accepting commands (CanAppend).
 // 2. It waits until the target has all records, all are committed and the owner has sent its replies (RepliesWait).
-// 3. It sends TimeoutNow and has no lease for the rest of the term.
+// 3. It gives up its lease and sends TimeoutNow.
 // 4. The target starts an election without a pre-vote. Its requests carry the old term, which only voters in that term honour.
 // Invariant T1: a vote request marked with term T exists only after T's leader has sent TimeoutNow and given up its lease.
 // Invariant T2: step 1 blocks writers, so it begins only when the target is close behind or half of the time has passed.
+// Invariant T3: a lease rests on no echo from a voter that would still obey an order of this term (R25). The order is void from the stamp
+// of the transfer's deadline on, and only echoes from that stamp on count. An order without such a stamp ends the lease for the term.
 // Crashes: a restarted leader has no lease, and a restarted target starts an ordinary election. TransferReason says what follows a
 // timeout.
 public sealed partial class ReplicaCore
@@ -81,11 +83,11 @@ public sealed partial class ReplicaCore
     /// <summary>The owner holds replies that only this term's leader can give.</summary>
     private bool _repliesWait;
 
-    /// <summary>T1: TimeoutNow has been sent in this term.</summary>
-    private bool _timeoutNowSent;
+    /// <summary>T3: a lease rests only on echoes from this stamp on. 0 until TimeoutNow is sent in this term.</summary>
+    private long _leaseFrom;
 
-    /// <summary>The election under way was ordered by the leader of this term.</summary>
-    private Term _transferFrom;
+    /// <summary>What has started the election under way. It has no term if no leader has ordered that.</summary>
+    private TimeoutNow _order;
 
     /// <summary>The most records that a target may lack when it is chosen.</summary>
     private const long NearRecords = 1024;
@@ -154,8 +156,8 @@ public sealed partial class ReplicaCore
         if (order.Term > _term)
             AdoptTerm(order.Term, leader: null, now);
         bool otherLeads = _leader is { } leader && leader != from;
-        if (!otherLeads && _role != ReplicaRole.Leader && MayStand && !_clockIsWrong)
-            StartElection(now, transferFrom: order.Term);
+        if (!otherLeads && _role != ReplicaRole.Leader && MayStand && !_clockIsWrong && !IsVoid(order.VoidFrom, now))
+            StartElection(now, order);
         Finish();
     }
 
@@ -201,7 +203,7 @@ public sealed partial class ReplicaCore
         if (!isReady || (transfer.RepeatAt != long.MaxValue && now < transfer.RepeatAt))
             return;
         transfer.RepeatAt = now + _settings.HeartbeatMicros / 2;
-        SendTimeoutNow(target);
+        SendTimeoutNow(target, voidFrom: _settings.Reads == ReadMode.Lease && _settings.AllowsLevel9() ? transfer.Deadline : 0);
     }
 
     /// <summary>T2.</summary>
@@ -249,11 +251,16 @@ public sealed partial class ReplicaCore
 
     private void ForgetTransfer() => _transfer = null;
 
-    private void SendTimeoutNow(MemberProgress target)
+    private void SendTimeoutNow(MemberProgress target, long voidFrom = 0)
     {
-        _timeoutNowSent = true;
-        _effects.Send(target.Member.Node, new TimeoutNow { Term = _term });
+        _leaseFrom = Math.Max(_leaseFrom, voidFrom == 0 ? long.MaxValue : voidFrom);
+        _effects.Send(target.Member.Node, new TimeoutNow { Term = _term, VoidFrom = voidFrom });
     }
+
+    /// <summary>T3. A replica that has just started may have forgotten such a stamp, while its promise still holds.</summary>
+    private bool IsVoid(long voidFrom, long now) =>
+        voidFrom != 0 && (_echo >= voidFrom || now - _startedAt < ReplicaSettings.PromiseMicros)
+        && _settings.Planted != PlantedBug.VoidTransferObeyed;
 
     /// <summary>The recently heard voter with the most durable records.</summary>
     private MemberProgress? BestTarget(long now)
@@ -282,9 +289,9 @@ public sealed partial class ReplicaCore
     }
 
     /// <summary>R2: the mark is valid only in the transferred term. The leader honours it only if it has sent TimeoutNow.</summary>
-    private bool IsTransfer(in VoteRequest request) =>
+    private bool IsTransfer(in VoteRequest request, long now) =>
         !request.PreVote && !request.TransferFrom.IsNone && request.TransferFrom == _term
-            && (_role != ReplicaRole.Leader || _timeoutNowSent);
+            && (_role == ReplicaRole.Leader ? _leaseFrom != 0 : !IsVoid(request.TransferVoidFrom, now));
 
     private long NextTransferTickAt() =>
         _transfer is { } transfer ? Math.Min(transfer.Deadline, Math.Min(transfer.HurryAt, transfer.RepeatAt)) : long.MaxValue;

@@ -65,6 +65,17 @@ public sealed record ReplicaSettings
     public long LeaseMicros =>
         (Planted == PlantedBug.LeaseFromOwnTimeout ? ElectionTimeoutMicros : PromiseMicros) / 100 * (100 - ClockDriftPercent);
 
+    /// <summary>A read that finds less than this left of the lease renews it.</summary>
+    internal long RenewalMicros => LeaseMicros / 2;
+
+    /// <summary>A read that has waited this long for the fastest voters asks all (R23).</summary>
+    internal long ReadPatienceMicros => ElectionTimeoutMicros / 64;
+
+    /// <summary>
+    /// Whether every node can read <see cref="PullAnswer.HasShortLease"/>, <see cref="TimeoutNow.VoidFrom"/> and endorsements.
+    /// </summary>
+    internal Func<bool> AllowsLevel9 { get; init; } = static () => true;
+
     /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/> and <see cref="Pull.Continues"/>.</summary>
     internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 

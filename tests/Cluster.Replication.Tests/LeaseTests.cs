@@ -6,17 +6,29 @@ namespace Cluster.Replication.Tests;
 
 public sealed class LeaseTests
 {
+    private static readonly Guid Leader = TestReplica.Id(0);
     private static readonly Guid One = TestReplica.Id(1);
     private static readonly Guid Two = TestReplica.Id(2);
     private static readonly ReplicaSettings Lease = new() { Reads = ReadMode.Lease };
 
     [Fact]
-    public void A_read_under_the_lease_needs_no_round()
+    public void A_read_under_the_lease_sends_nothing_until_half_time_and_then_renews_it_once()
     {
         TestReplica leader = Leased();
-        long ticket = Read(leader);
-        Assert.Equal(ticket, leader.Last(EffectKind.ReadsConfirmed).Ticket);
-        Assert.Empty(leader.Of(EffectKind.SendPullAnswer));
+        leader.Do(core => core.Receive(One, leader.Pull(1, 1) with { Applied = core.Commit }, leader.Now));
+        leader.Now += Lease.RenewalMicros - 100;
+        Assert.True(leader.ReadsByLease());
+        Assert.Empty(leader.Effects);
+
+        leader.Now += 200;
+        Assert.True(leader.ReadsByLease());
+        long renewal = Assert.Single(leader.Of(EffectKind.SendPullAnswer)).PullAnswer.SentAt;
+        Assert.True(leader.ReadsByLease());
+        Assert.Empty(leader.Effects);
+
+        leader.Do(core => core.Receive(One, leader.Ack(1, renewal), leader.Now));
+        leader.Now += Lease.LeaseMicros - 100;
+        Assert.True(leader.ReadsByLease());
     }
 
     [Fact]
@@ -26,12 +38,9 @@ public sealed class LeaseTests
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0, settings: Lease).Lead();
         long stamp = leader.StampTo(One);
         leader.Now += Lease.LeaseMicros - 1;
-        leader.AckAll(stamp);
-        Read(leader);
-        Assert.Single(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.True(leader.AckAll(stamp).ReadsByLease());
         leader.Now += 1;
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.ReadsByLease());
     }
 
     [Theory, InlineData(100_000), InlineData(3_000_000)]
@@ -65,8 +74,7 @@ public sealed class LeaseTests
         Assert.True(stamp >= leader.Now + 400);
         leader.AckAll(stamp);
         leader.Now += Lease.LeaseMicros;
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.ReadsByLease());
     }
 
     [Fact]
@@ -75,11 +83,8 @@ public sealed class LeaseTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(5), 0, settings: Lease).Lead();
         long stamp = leader.StampTo(One);
-        leader.Do(core => core.Receive(One, leader.Ack(1, stamp), leader.Now));
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
-        leader.Do(core => core.Receive(Two, leader.Ack(1, stamp), leader.Now));
-        Assert.Single(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.Do(core => core.Receive(One, leader.Ack(1, stamp), leader.Now)).ReadsByLease());
+        Assert.True(leader.Do(core => core.Receive(Two, leader.Ack(1, stamp), leader.Now)).ReadsByLease());
     }
 
     [Fact]
@@ -87,71 +92,86 @@ public sealed class LeaseTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0, settings: Lease).Elect();
         long stamp = leader.StampTo(One);
-        leader.Do(core => core.Receive(One, leader.Ack(0, stamp), leader.Now));
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.Do(core => core.Receive(One, leader.Ack(0, stamp), leader.Now)).ReadsByLease());
         leader.Do(core => core.FlushedThrough(core.Last, leader.Now));
-        leader.Do(core => core.Receive(One, leader.Ack(1, stamp), leader.Now));
-        Assert.Single(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.True(leader.Do(core => core.Receive(One, leader.Ack(1, stamp), leader.Now)).ReadsByLease());
     }
 
-    [Fact]
+    [Theory, InlineData(false), InlineData(true)]
     [Trait("Guarantee", "G16")]
-    public void No_read_rests_on_the_lease_once_TimeoutNow_was_sent_even_if_the_transfer_fails()
+    public void TimeoutNow_ends_the_lease_and_only_at_level_9_it_returns_once_a_majority_knows_that_the_order_is_void(bool isLevel9)
     {
-        TestReplica leader = Leased();
+        TestReplica leader = Leased(Lease with { AllowsLevel9 = () => isLevel9 });
         leader.Do(core => core.TransferLeadership(One, TransferReason.Requested, leader.Now));
-        Assert.Single(leader.Sent<TimeoutNow>());
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
-        for (int i = 0; i < 12 && leader.Of(EffectKind.TransferFailed).Count == 0; i++)
+        Assert.Equal(isLevel9 ? leader.Now + Lease.TransferMicros : 0, leader.Last<TimeoutNow>().VoidFrom);
+        for (int i = 0; i < 20 && leader.Of(EffectKind.TransferFailed).Count == 0; i++)
         {
-            leader.AckAll(leader.StampTo(One));
-            leader.TickAfter(100_000);
+            Assert.False(leader.AckAll(leader.StampTo(One)).ReadsByLease());
+            leader.TickAfter(60_000);
         }
 
         Assert.True(leader.Core.CanAppend);
-        leader.AckAll(leader.StampTo(One));
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
-        // A round still serves.
-        leader.AckAll(leader.StampTo(One));
-        Assert.Single(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.ReadsByLease());
+        Assert.Equal(isLevel9, leader.AckAll(leader.StampTo(One)).ReadsByLease());
     }
 
     [Fact]
-    public void A_lease_confirms_a_read_that_began_as_a_round()
+    public void After_a_transfer_an_echo_of_the_node_heartbeat_gives_no_lease()
     {
         TestReplica leader = Leased();
-        leader.Now += Lease.LeaseMicros;
-        long late = leader.StampTo(One);
-        long ticket = Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
-        leader.AckAll(late);
-        Assert.Equal(ticket, leader.Last(EffectKind.ReadsConfirmed).Ticket);
+        leader.Do(core => core.TransferLeadership(One, TransferReason.Requested, leader.Now));
+        leader.Now += Lease.TransferMicros + 1;
+        Assert.False(leader.Do(core => core.NodeEcho(Two, core.Term, leader.Now, leader.Now)).ReadsByLease());
+    }
+
+    [Theory]
+    [InlineData(499, ReplicaSettings.PromiseMicros, true)]
+    [InlineData(500, ReplicaSettings.PromiseMicros, false)]
+    [InlineData(499, ReplicaSettings.PromiseMicros - 1, false)]
+    public void A_transfer_is_obeyed_unless_the_voter_has_heard_its_end_or_may_have_forgotten_that(long heard, long age, bool isObeyed)
+    {
+        TestReplica target = Following(), voter = Following();
+        target.Do(core => core.Receive(Leader, new TimeoutNow { Term = new Term(3), VoidFrom = 500 }, target.Now));
+        voter.Do(core => core.Receive(Two, TestMessages.VoteRequest(4, transferFrom: 3) with { TransferVoidFrom = 500 }, voter.Now));
+
+        Assert.Equal(isObeyed, target.Sent<VoteRequest>().Exists(static sent => sent.As<VoteRequest>().TransferVoidFrom == 500));
+        Assert.Equal(isObeyed, voter.Sent<VoteReply>().Exists(static sent => sent.As<VoteReply>().Granted));
+
+        TestReplica Following()
+        {
+            var replica = new TestReplica(TestReplica.Voters(3), 1);
+            replica.Now += age;
+            return replica.Do(core => core.Receive(Leader, TestMessages.Notice(3, heard), replica.Now));
+        }
     }
 
     [Fact]
     [Trait("Guarantee", "G16")]
-    public void Without_the_setting_every_read_takes_a_round()
+    public void A_lease_confirms_no_ticket_so_a_write_that_changed_nothing_asks_a_majority()
     {
-        TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).Lead();
-        leader.AckAll(leader.StampTo(One));
-        Read(leader);
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        TestReplica leader = Leased();
+        Assert.Empty(leader.Do(core => core.RequestRead(leader.Now)).Of(EffectKind.ReadsConfirmed));
+        Assert.Single(leader.AckAll(leader.StampTo(One)).Of(EffectKind.ReadsConfirmed));
     }
 
-    private static TestReplica Leased()
+    [Theory]
+    [InlineData(ReadMode.Quorum, true, true, false)]
+    [InlineData(ReadMode.Lease, true, false, true)]
+    [InlineData(ReadMode.Lease, false, false, false)]
+    public void A_leader_announces_its_lease_only_to_builds_that_can_read_that(ReadMode reads, bool isLevel9, bool none, bool isShort)
     {
-        TestReplica leader = new TestReplica(TestReplica.Voters(3), 0, settings: Lease).Lead();
+        TestReplica leader = Leased(new ReplicaSettings { Reads = reads, AllowsLevel9 = () => isLevel9 });
+        PullAnswer answer = leader.Do(core => core.Receive(One, leader.Pull(1, 0), leader.Now)).CompleteLastAnswer(leader.Core.Last);
+        Assert.Equal((none, isShort), (answer.HasNoLease, answer.HasShortLease));
+    }
+
+    [Fact]
+    [Trait("Guarantee", "G16")]
+    public void Without_the_setting_there_is_no_lease() => Assert.False(Leased(new ReplicaSettings()).ReadsByLease());
+
+    private static TestReplica Leased(ReplicaSettings? settings = null)
+    {
+        TestReplica leader = new TestReplica(TestReplica.Voters(3), 0, settings: settings ?? Lease).Lead();
         return leader.AckAll(leader.StampTo(One));
-    }
-
-    private static long Read(TestReplica leader)
-    {
-        long ticket = 0;
-        leader.Do(core => ticket = core.RequestRead(leader.Now));
-        Assert.True(ticket > 0);
-        return ticket;
     }
 }

@@ -205,8 +205,7 @@ public sealed class MembershipTests
     {
         TestReplica leader = new TestReplica(Three, 0, settings: new ReplicaSettings { Reads = ReadMode.Lease }).LeadHeard();
         Do(leader, core => core.Remove(leader.Node, leader.Now));
-        leader.Do(core => core.RequestRead(leader.Now));
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.ReadsByLease());
     }
 
     [Fact]

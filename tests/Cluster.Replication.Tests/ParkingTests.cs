@@ -91,8 +91,7 @@ public sealed class ParkingTests
         TestReplica leader = ParkedLeader();
         leader.Now += 100 * TestReplica.ElectionTimeout;
         leader.Do(core => core.NodeEcho(One, core.Term, leader.Now - 100, leader.Now));
-        leader.Do(core => core.RequestRead(leader.Now));
-        Assert.Single(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.True(leader.ReadsByLease());
     }
 
     [Fact]
@@ -102,8 +101,7 @@ public sealed class ParkingTests
         leader.Now += 100 * TestReplica.ElectionTimeout;
         leader.Do(core => core.NodeEcho(One, new Term(9), leader.Now, leader.Now));
         leader.Do(core => core.NodeEcho(One, core.Term, leader.Now + 1, leader.Now));
-        leader.Do(core => core.RequestRead(leader.Now));
-        Assert.Empty(leader.Of(EffectKind.ReadsConfirmed));
+        Assert.False(leader.ReadsByLease());
     }
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed class SuspicionTests
     private static readonly Guid Two = TestReplica.Id(2);
 
     [Fact]
-    public void Under_a_lease_a_closed_connection_ends_only_the_random_part_of_the_timeout()
+    public void Under_an_unannounced_lease_a_closed_connection_ends_only_the_random_part_of_the_timeout()
     {
         TestReplica follower = Following(1);
         long heard = follower.Now;
@@ -71,7 +71,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void Under_a_lease_a_closed_connection_releases_no_voter_from_its_promise()
+    public void Under_an_unannounced_lease_a_closed_connection_releases_no_voter()
     {
         TestReplica follower = Following(1);
         follower.Do(core => core.LinkBroken(Leader, follower.Now));
@@ -80,6 +80,26 @@ public sealed class SuspicionTests
         Assert.False(follower.Last<VoteReply>().Granted);
         follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(4), follower.Now));
         Assert.Equal(new Term(3), follower.Core.Term);
+    }
+
+    [Fact]
+    public void Under_a_short_lease_a_closed_connection_releases_a_voter_at_the_end_of_its_promise()
+    {
+        TestReplica follower = Following(1);
+        follower.Do(core => core.Receive(Leader, new PullAnswer { Term = new Term(3), HasShortLease = true }, follower.Now));
+        long end = follower.Now + ReplicaSettings.PromiseMicros;
+        follower.Now += 10_000;
+        Assert.Empty(follower.Do(core => core.LinkBroken(Leader, follower.Now)).Sent<VoteRequest>());
+        Assert.Equal(end, follower.Core.NextTickAt);
+
+        Assert.Empty(follower.TickAfter(end - 1 - follower.Now).Sent<VoteRequest>());
+        follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));
+        Assert.False(follower.Last<VoteReply>().Granted);
+
+        Assert.True(follower.TickAfter(1).Last<VoteRequest>().PreVote);
+        Assert.Equal(end + Timeout / 32, follower.Core.NextTickAt);
+        follower.Do(core => core.Receive(Two, TestMessages.VoteRequest(3, preVote: true), follower.Now));
+        Assert.True(follower.Last<VoteReply>().Granted);
     }
 
     [Fact]

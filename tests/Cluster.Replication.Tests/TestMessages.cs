@@ -86,6 +86,13 @@ internal static class TestMessages
         return leader.Last<LeaderNotice>().SentAt;
     }
 
+    public static bool ReadsByLease(this TestReplica leader)
+    {
+        bool holds = false;
+        leader.Do(core => holds = core.TryReadByLease(leader.Now));
+        return holds;
+    }
+
     /// <summary>Appends clients' records.</summary>
     public static TestReplica Append(this TestReplica leader, int count) =>
         leader.Do(core => core.LeaderAppended(core.Last + count, leader.Now));

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -29,12 +28,12 @@ public sealed class WriteCostScenarios(ITestOutputHelper output)
         using var cluster = new ThreeNodes("cluster.shards=1");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
-        using var http = new HttpClient();
+        using var metrics = new MetricTotals(cluster, Metrics);
         List<string> above = [];
         foreach (var (pipeline, budgets) in Rows)
         {
             List<double[]> rounds = [];
-            while (rounds.Count < Rounds) rounds.Add(await CountAsync(cluster, http, pipeline));
+            while (rounds.Count < Rounds) rounds.Add(await CountAsync(cluster, metrics, pipeline));
             foreach (var (i, metric) in Metrics.Index())
             {
                 double each = rounds.Min(round => round[i]);
@@ -48,24 +47,18 @@ public sealed class WriteCostScenarios(ITestOutputHelper output)
         Assert.Empty(above);
     }
 
-    private static async Task<double[]> CountAsync(ThreeNodes cluster, HttpClient http, int pipeline)
+    private static async Task<double[]> CountAsync(ThreeNodes cluster, MetricTotals metrics, int pipeline)
     {
         using var client = (await cluster.LeaderOfMostAsync()).Connect();
         string[][] sets = [.. Enumerable.Range(0, pipeline).Select(key => (string[])["SET", $"key:{key:D12}", new string('v', 100)])];
-        double[] before = await TotalsAsync(cluster, http);
-        for (int i = 0; i < PipelinesPerRound; i++)
+        double[] totals = await metrics.DuringAsync(async () =>
         {
-            await client.SendAsync(sets);
-            Assert.All(await client.ReceiveAsync(pipeline), reply => Assert.True(reply.IsOk, reply.Text));
-        }
-
-        return [.. (await TotalsAsync(cluster, http)).Zip(before, (after, earlier) => (after - earlier) / (PipelinesPerRound * pipeline))];
-    }
-
-    private static async Task<double[]> TotalsAsync(ThreeNodes cluster, HttpClient http)
-    {
-        string[] pages = await Task.WhenAll(cluster.All.Select(node => http.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics")));
-        var samples = pages.SelectMany(page => page.Split('\n')).ToLookup(line => line.Split('{', ' ')[0], line => line.Split(' ')[^1]);
-        return [.. Metrics.Select(metric => samples[metric].Sum(value => double.Parse(value, CultureInfo.InvariantCulture)))];
+            for (int i = 0; i < PipelinesPerRound; i++)
+            {
+                await client.SendAsync(sets);
+                Assert.All(await client.ReceiveAsync(pipeline), reply => Assert.True(reply.IsOk, reply.Text));
+            }
+        });
+        return [.. totals.Select(total => total / (PipelinesPerRound * pipeline))];
     }
 }

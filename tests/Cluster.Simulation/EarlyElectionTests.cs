@@ -13,21 +13,22 @@ public sealed class EarlyElectionTests
     private const int Seeds = 30;
 
     [Theory, Trait("Tier", "2")]
-    [InlineData(3, ReadMode.Quorum, 27, Seeds)]
-    [InlineData(5, ReadMode.Quorum, 20, Seeds)]
-    [InlineData(3, ReadMode.Lease, 0, 0)]
-    public void A_killed_leader_is_mostly_replaced_within_100_ms_unless_it_has_a_lease(int replicas, ReadMode reads, int min, int max)
+    [InlineData(3, ReadMode.Quorum, 27)]
+    [InlineData(5, ReadMode.Quorum, 20)]
+    [InlineData(3, ReadMode.Lease, 27)]
+    public void A_killed_leader_is_mostly_replaced_within_100_ms_after_its_promises_end(int replicas, ReadMode reads, int min)
     {
         int replaced = 0;
+        long micros = 100_000 + (reads == ReadMode.Lease ? ReplicaSettings.PromiseMicros : 0);
         Run(replicas, reads, (world, leader) =>
         {
             leader.Crash();
             foreach (var node in world.Nodes)
                 world.Loop.After(world.Random.Between(2_000, 5_000), () => node.Process?.Links?.ClosedBy(leader));
-            world.Loop.After(100_000, () => replaced += world.Shards[0].Checker.Elections == 2 ? 1 : 0);
+            world.Loop.After(micros, () => replaced += world.Shards[0].Checker.Elections == 2 ? 1 : 0);
         }, Seeds);
 
-        Assert.InRange(replaced, min, max);
+        Assert.InRange(replaced, min, Seeds);
     }
 
     [Fact]

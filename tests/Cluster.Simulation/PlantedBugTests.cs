@@ -8,7 +8,8 @@ namespace Cluster.Simulation;
 [Trait("Tier", "2")]
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    public static TheoryData<string> Bugs => [.. BugHunt.Names];
+    /// <summary>Those with a script for reads are in the first tier.</summary>
+    public static TheoryData<string> Bugs => [.. BugHunt.Names.Except(ReadCases.ByBug.Keys)];
 
     /// <summary>Any change of the engine's timing makes seeds stale. That is no defect, so it only costs a search.</summary>
     [Theory]

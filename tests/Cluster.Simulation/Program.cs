@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Runs;
 using Cluster.Simulation.Scale;
@@ -21,6 +22,7 @@ const string Usage = """
     Run options:
       [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
       [--feeds yes] [--full-disks yes|no] [--readers yes|no] [--bug NAME]
+      [--reads Quorum|Lease] [--unequal-timeouts yes|no] [--frozen-clocks yes|no]
 
     Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.
     """;
@@ -66,6 +68,9 @@ SimulationOptions OptionsOf(ulong seed)
         Moves = arguments.TryGetValue("--moves", out string? moves) ? moves == "yes" : options.Moves,
         FillsDisks = arguments.TryGetValue("--full-disks", out string? fills) ? fills == "yes" : options.FillsDisks,
         HasReaders = arguments.TryGetValue("--readers", out string? readers) ? readers == "yes" : options.HasReaders,
+        Reads = arguments.TryGetValue("--reads", out string? reads) ? Enum.Parse<ReadMode>(reads, ignoreCase: true) : options.Reads,
+        HasUnequalTimeouts = arguments.TryGetValue("--unequal-timeouts", out string? differ) ? differ == "yes" : options.HasUnequalTimeouts,
+        FreezesClocks = arguments.TryGetValue("--frozen-clocks", out string? frozen) ? frozen == "yes" : options.FreezesClocks,
         HasFeeds = arguments.GetValueOrDefault("--feeds") == "yes",
         Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : options.Recovers,
     };

@@ -22,7 +22,7 @@ internal static partial class PeerItem
                 int commands = request.Batch.EncodedCommandsBytes - tail;
                 request.Batch.Codec.WriteCommandsHead(to.GetSpan(commands)[..commands]);
                 to.Advance(commands);
-                return PeerItemKind.ForwardRequest;
+                return KindOf(request);
             case ForwardReply { Batch: { } batch } reply:
                 WriteFields(reply, to);
                 int replies = BatchCodec.RepliesHeadBytes(batch.Count);

@@ -49,6 +49,9 @@ public enum PeerItemKind : byte
     /// <summary>Link-level: a piece of a request between the nodes, or of its reply.</summary>
     StreamPiece = 23,
 
+    /// <summary>A ForwardRequest with its sender's endorsement.</summary>
+    EndorsedRead = 24,
+
     Repair = 30,
     RollCall = 40,
 
@@ -111,6 +114,7 @@ internal static partial class PeerItem
                 return PeerItemKind.LeaderNotice;
             case TimeoutNow order:
                 to.I64(order.Term.Value);
+                WriteUnlessZero(order.VoidFrom, to);
                 return PeerItemKind.TimeoutNow;
             case RollCallMessage roll:
                 roll.Write(to);
@@ -121,7 +125,7 @@ internal static partial class PeerItem
                 return PeerItemKind.NotAMember;
             case ForwardRequest request:
                 Write(request, to);
-                return request.WithoutArguments ? PeerItemKind.ForwardRequestWithoutArguments : PeerItemKind.ForwardRequest;
+                return KindOf(request);
             case ArgumentsAhead ahead:
                 Write(ahead.Stamp, to);
                 to.Raw(ahead.Batch is { } large ? large.Arguments.Bytes.Written : ahead.Bytes.Span);
@@ -175,9 +179,9 @@ internal static partial class PeerItem
             PeerItemKind.VoteRequest => ReadVoteRequest(ref from),
             PeerItemKind.VoteReply => ReadVoteReply(ref from),
             PeerItemKind.LeaderNotice => new LeaderNotice { Term = new Term(from.I64()), SentAt = from.I64(), Resigned = from.Bool() },
-            PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()) },
-            PeerItemKind.ForwardRequest => ReadForwardRequest(ref from, withoutArguments: false),
-            PeerItemKind.ForwardRequestWithoutArguments => ReadForwardRequest(ref from, withoutArguments: true),
+            PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()), VoidFrom = ReadOrZero(ref from) },
+            PeerItemKind.ForwardRequest or PeerItemKind.ForwardRequestWithoutArguments or PeerItemKind.EndorsedRead =>
+                ReadForwardRequest(ref from, kind),
             PeerItemKind.RollCall => RollCallMessage.Read(ref from),
             PeerItemKind.NotAMember => new NotAMemberMessage(from.I64(), from.I64()),
             PeerItemKind.ForwardReply => ReadForwardReply(ref from),
@@ -197,7 +201,7 @@ internal static partial class PeerItem
     private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40, NoHeadroomBit = 0x20;
 
     /// <summary>In the outcome of a pull answer.</summary>
-    private const byte NoLeaseBit = 0x80, AheadBit = 0x40;
+    private const byte NoLeaseBit = 0x80, AheadBit = 0x40, ShortLeaseBit = 0x20;
 
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
@@ -253,7 +257,8 @@ internal static partial class PeerItem
         var answer = message.Answer;
         to.I64(answer.Number);
         to.I64(answer.Term.Value);
-        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)));
+        to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)
+            | (answer.HasShortLease ? ShortLeaseBit : 0)));
         to.I64(answer.After.Value);
         to.I64(answer.Last.Value);
         Write(answer.TermStarts, to);
@@ -290,9 +295,10 @@ internal static partial class PeerItem
         {
             Number = number,
             Term = new Term(term),
-            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit)),
+            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit | ShortLeaseBit)),
             IsAhead = (outcome & AheadBit) != 0,
             HasNoLease = (outcome & NoLeaseBit) != 0,
+            HasShortLease = (outcome & ShortLeaseBit) != 0,
             After = new Lsn(from.I64()),
             Last = new Lsn(from.I64()),
             TermStarts = ReadTerms(ref from),
@@ -345,6 +351,7 @@ internal static partial class PeerItem
         to.I64(request.LastTerm.Value);
         to.I64(request.Round);
         to.I64(request.TransferFrom.Value);
+        WriteUnlessZero(request.TransferVoidFrom, to);
     }
 
     private static VoteRequest ReadVoteRequest(ref WireReader from) => new()
@@ -356,7 +363,16 @@ internal static partial class PeerItem
         LastTerm = new Term(from.I64()),
         Round = from.I64(),
         TransferFrom = new Term(from.I64()),
+        TransferVoidFrom = ReadOrZero(ref from),
     };
+
+    /// <summary>For a field that older builds do not know.</summary>
+    private static void WriteUnlessZero(long value, WireWriter to)
+    {
+        if (value != 0) to.I64(value);
+    }
+
+    private static long ReadOrZero(ref WireReader from) => from.Remaining > 0 ? from.I64() : 0;
 
     private static void Write(in VoteReply reply, WireWriter to)
     {
@@ -383,7 +399,13 @@ internal static partial class PeerItem
         to.I64(request.Stream);
         to.I64(request.Number);
         to.I64(request.Term);
+        WriteUnlessZero(request.Endorsement, to);
     }
+
+    private static PeerItemKind KindOf(ForwardRequest request) =>
+        request.Endorsement != 0 ? PeerItemKind.EndorsedRead
+        : request.WithoutArguments ? PeerItemKind.ForwardRequestWithoutArguments
+        : PeerItemKind.ForwardRequest;
 
     private static void Write(ForwardRequest request, WireWriter to)
     {
@@ -394,17 +416,19 @@ internal static partial class PeerItem
         to.Advance(bytes);
     }
 
-    private static ForwardRequest ReadForwardRequest(ref WireReader from, bool withoutArguments)
+    private static ForwardRequest ReadForwardRequest(ref WireReader from, PeerItemKind kind)
     {
         long stream = from.I64();
         long number = from.I64();
         long term = from.I64();
+        long endorsement = kind == PeerItemKind.EndorsedRead ? from.I64() : 0;
+        bool withoutArguments = kind == PeerItemKind.ForwardRequestWithoutArguments;
         var batch = CommandBatch.Rent();
         try
         {
             if (withoutArguments) batch.Codec.TakeHead(from.Raw(from.Remaining).Span);
             else batch.Codec.TakeCommands(from.Raw(from.Remaining));
-            return new ForwardRequest(stream, number, term, batch, withoutArguments);
+            return new ForwardRequest(stream, number, term, batch, withoutArguments) { Endorsement = endorsement };
         }
         catch (CommandFormatException damaged)
         {

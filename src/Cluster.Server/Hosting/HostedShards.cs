@@ -140,6 +140,7 @@ internal sealed class HostedShards : NodeShards
             AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
             AllowsLevel7 = () => FeatureLevel() >= FeatureLevels.PeerRequests,
             AllowsLevel8 = () => FeatureLevel() >= FeatureLevels.ClusterState,
+            AllowsLevel9 = () => FeatureLevel() >= FeatureLevels.FastReads,
             ExpectsLevel8 = () => RequiredLevel() >= FeatureLevels.ClusterState,
             Regions = NodeRegions.Of(topology.Nodes),
         };

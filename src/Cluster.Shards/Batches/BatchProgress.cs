@@ -20,6 +20,9 @@ internal struct BatchProgress
     /// <summary>The GETs before this index count as hits or misses already. An MGET may start again (C35).</summary>
     public int CountedGets;
 
+    /// <summary>Its sender has endorsed it (R22), so the commit of this LSN confirms the leadership. Otherwise none.</summary>
+    public Lsn ConfirmedBy;
+
     /// <summary>Set while the batch is queued with replies from this reader, which lack the confirmation of the leadership.</summary>
     public DirectReader? ReadBy;
 }

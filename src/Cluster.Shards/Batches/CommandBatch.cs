@@ -68,6 +68,9 @@ public sealed class CommandBatch
     /// <summary>The batch holds one command that the replica handles itself, not a key command.</summary>
     public bool IsAdministrative => Count == 1 && this[0].Kind >= CommandKind.Transfer;
 
+    /// <summary>No command could change anything, so an endorsement or a lease may confirm it (R22, R24).</summary>
+    internal bool OnlyReads => !HasWrite && !IsAdministrative;
+
     /// <summary>The shard it was submitted to. Set by <see cref="ShardQueue.Submit"/>.</summary>
     public int Shard { get; internal set; }
 

@@ -33,6 +33,10 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 
     public bool WantsTicket => _release.WantsTicket;
 
+    public bool WantsLease => _release.WantsLease;
+
+    public void LeaseHeld() => _release.LeaseHeld();
+
     public void TicketTaken(long ticket) => _release.TicketTaken(ticket);
 
     public void CommitAdvanced(Lsn commit) => _release.CommitAdvanced(commit);
@@ -50,8 +54,12 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
     public void Add(CommandBatch batch, in ReplyDependency dependency)
     {
         long number = _first + _waiting.Count;
-        _waiting.PushBack((batch, dependency.Commit));
-        _release.Add(number, dependency);
+        var needed = batch is { OnlyReads: true, Progress.ConfirmedBy: { IsNone: false } confirming }
+            ? dependency with { Commit = Lsn.Max(dependency.Commit, confirming), Leadership = false }
+            : dependency;
+        _waiting.PushBack((batch, needed.Commit));
+        if (batch.OnlyReads) _release.AddRead(number, needed);
+        else _release.Add(number, needed);
     }
 
     /// <summary>The members may have progressed. A batch whose policy cannot be fulfilled any more leaves as unknown.</summary>

@@ -108,6 +108,8 @@ internal sealed class CommandIntake(
             batch.OwnerTag = request.Number;
             batch.Shard = context.Shard;
             batch.Progress.SubmittedAt = now;
+            if (request.Endorsement != 0)
+                batch.Progress.ConfirmedBy = context.Core.ConfirmationOf(from, new Term(request.Term), request.Endorsement, now);
             parking.NoteActivity(now);
             // The sender may have far more memory than this node.
             bool fits = batch.ArgumentBytes <= MemoryLease.SmallBytes || context.Store.Memory.HasRoom(batch.ArgumentBytes);

@@ -88,8 +88,15 @@ internal sealed class EffectExecutor(
         bool forBatches = parts.Waiting.WantsTicket;
         bool forMeta = meta?.WantsTicket == true;
         if (!forBatches && !forMeta) return false;
-        // RequestRead needs a clock reading taken after the reads were evaluated.
-        long ticket = _core.RequestRead(context.Clock.Now);
+        // The lease needs a clock reading taken after the reads were evaluated.
+        long now = context.Clock.Now;
+        if (parts.Waiting.WantsLease && _core.TryReadByLease(now))
+        {
+            parts.Waiting.LeaseHeld();
+            return true;
+        }
+
+        long ticket = _core.RequestRead(now);
         if (ticket == 0) return false;
         if (forBatches) parts.Waiting.TicketTaken(ticket);
         if (forMeta) meta!.TicketTaken(ticket);

@@ -204,6 +204,7 @@ internal sealed class ReplicaParts
                 Reads = services.Settings.Reads,
                 ClockDriftPercent = services.Settings.ClockDriftPercent,
                 AllowsLevel7 = services.AllowsLevel7,
+                AllowsLevel9 = services.AllowsLevel9,
                 PrefersFirstVoter = true,
             }.Validated(),
             Seed = services.NextSeed(),

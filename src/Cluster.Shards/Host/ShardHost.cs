@@ -68,6 +68,7 @@ internal sealed class ShardHost
         (_services, _local, _mailbox, _logger) = (services, local, new CoalescingMailbox(mailbox), logger);
         _proxy = new ShardProxy(services, local, _mailbox);
         _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
+        _proxy.Sender.RunningCore = () => Core;
         _cell = services.Directory[local.Shard];
         _cell.Damage = local.Damage;
         _clock = new MonotonicClock(services.Time);

@@ -28,7 +28,10 @@ internal sealed class DirectReadGate(ReplicaContext context, ShardServices servi
         if (_queue.Reader is not { } reader || reader.Term != term)
         {
             var cell = context.Cell;
-            reader = new DirectReader(services.Router, services.Hybrid, services.Time, context.Store, cell.Counters, cell.Traffic, term);
+            reader = new DirectReader(services.Router, services.Hybrid, services.Time, context.Store, cell.Counters, cell.Traffic, term)
+            {
+                RenewalMicros = context.Core.RenewalMicros,
+            };
             _queue.Reader = reader;
         }
 

@@ -59,6 +59,9 @@ public sealed record ShardServices
     /// <summary>Likewise for level 8.</summary>
     internal Func<bool> AllowsLevel8 { get; init; } = static () => true;
 
+    /// <summary>Likewise for level 9.</summary>
+    internal Func<bool> AllowsLevel9 { get; init; } = static () => true;
+
     /// <summary>Whether some node may be at level 8 already, although this one has not learned that (M9). Thread-safe.</summary>
     internal Func<bool> ExpectsLevel8 { get; init; } = static () => true;
 

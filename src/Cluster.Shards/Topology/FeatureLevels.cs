@@ -38,4 +38,7 @@ public static class FeatureLevels
 
     /// <summary>Nodes may tell each other which clients they have (docs/formats/broker-stream.md).</summary>
     public const int ClientTopics = 9;
+
+    /// <summary>Voters endorse the reads that they forward. A lease is announced, and returns after a failed transfer.</summary>
+    public const int FastReads = 9;
 }

@@ -22,6 +22,9 @@ internal sealed class Nemesis(int seed, Action<string> say)
 
     public int Count { get; init; } = 8;
 
+    /// <summary>Even seeds use the lease.</summary>
+    private string Reads => seed % 2 == 0 ? "lease" : "quorum";
+
     /// <summary>The maximum duration of one fault.</summary>
     public TimeSpan LongestHold { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -40,7 +43,8 @@ internal sealed class Nemesis(int seed, Action<string> say)
         int nodes = Nodes ?? (random.Next(3) == 0 ? 5 : 3);
         // With small limits, the disk fills up first, and files are sealed and merged during a run.
         using var cluster = new FaultyCluster(
-            nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB");
+            nodes, "cluster.free-bytes-low=0", "cluster.free-bytes-high=0", "cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB",
+            $"cluster.reads={Reads}");
         WallClock[] clocks = [.. cluster.All.Select(node => new WallClock(node, folder.Path))];
         var observer = new ClusterObserver(cluster);
         try
@@ -66,7 +70,7 @@ internal sealed class Nemesis(int seed, Action<string> say)
             Tally.Add("seconds", (long)clock.Elapsed.TotalSeconds);
             Tally.Add("outages", observer.History.Outages.Count);
             await load.JudgeAsync(cluster.All[random.Next(nodes)], Tally);
-            say($"seed {seed}: {nodes} nodes: {Tally}");
+            say($"seed {seed}: {nodes} nodes, reads = {Reads}: {Tally}");
         }
         catch (Exception failure)
         {

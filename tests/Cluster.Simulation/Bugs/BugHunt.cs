@@ -41,12 +41,13 @@ internal static class BugHunt
         options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false, ResumesCopies = false };
         options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
         options = options with { HasReaders = options.CoreBug == PlantedBug.ReaderCountsForQuorum };
-        options = options with { HasUnequalTimeouts = options.CoreBug == PlantedBug.LeaseFromOwnTimeout };
+        options = options with { HasUnequalTimeouts = false, FreezesClocks = false };
+        if (ReadCases.ByBug.TryGetValue(bug, out var scripted))
+            return scripted with { Seed = seed, CoreBug = options.CoreBug, SeamBug = options.SeamBug };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };
         return (options.CoreBug, options.SeamBug) switch
         {
             (PlantedBug.LeaseFromReceiveTime or PlantedBug.HintHonouredUnderLease, _) => options with { Reads = ReadMode.Lease },
-            (PlantedBug.LeaseFromOwnTimeout, _) => options with { Reads = ReadMode.Lease },
             (PlantedBug.LeaseKeptAfterTimeoutNow, _) => options with { Reads = ReadMode.Lease, LateTransfers = 1 },
             (_, SeamBug.ParkedEchoCountsFromNow) => options with { Parks = true, Reads = ReadMode.Lease },
             (PlantedBug.RestWithoutMajority, _) => options with { Rests = true, Parks = true },

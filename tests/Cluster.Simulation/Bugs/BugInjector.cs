@@ -4,6 +4,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Replication;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
@@ -30,8 +31,12 @@ internal sealed class BugInjector(SimulationOptions options)
     private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
     private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
 
-    public IShardParking Wrap(IShardParking parking, NodeClock clock) =>
-        _bug == SeamBug.ParkedEchoCountsFromNow ? new EchoFromNow(parking, clock) : parking;
+    public IShardParking Wrap(IShardParking parking, NodeClock clock) => _bug switch
+    {
+        SeamBug.ParkedEchoCountsFromNow => new WrongContact(parking, contact => contact with { EchoedAt = clock.Now }),
+        SeamBug.PromiseForgottenAtUnparking => new WrongContact(parking, static contact => contact with { HeardAt = 0 }),
+        _ => parking,
+    };
 
     public void Submitting(ClientBatch client)
     {
@@ -141,6 +146,11 @@ internal sealed class BugInjector(SimulationOptions options)
             case SeamBug.DirectReadUnconfirmed when replica.Shard.Id != ShardId.Meta && core.IsLeading:
                 replica.Process.Router.QueueOf(replica.Shard.Id).Reader?.ConfirmedUntil = long.MaxValue;
                 break;
+            case SeamBug.LeaseConfirmsWrite when replica.HoldsLease:
+                var waiting = PrivateState.PartOf<WaitingBatches>(replica.Host);
+                waiting.ReadsConfirmed(long.MaxValue);
+                waiting.Release();
+                break;
             case SeamBug.SlotFloorNotReplicated when !core.IsLeading:
                 PrivateState.FloorOf(store.ReplicationSlots) = long.MaxValue;
                 break;
@@ -199,6 +209,8 @@ internal sealed class BugInjector(SimulationOptions options)
             case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } batch }):
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1) };
                 break;
+            case (SeamBug.EndorsedByHint, ForwardRequest { Endorsement: 0, Batch.OnlyReads: true } request):
+                return new ForwardRequest(request.Stream, request.Number, request.Term, request.Batch) { Endorsement = 1 };
             case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { IsExplicit: false } batch }):
                 batch.Attempt.MayBeAppended = false;
                 break;
@@ -207,11 +219,11 @@ internal sealed class BugInjector(SimulationOptions options)
         return message;
     }
 
-    private sealed class EchoFromNow(IShardParking parking, NodeClock clock) : IShardParking
+    private sealed class WrongContact(IShardParking parking, Func<ParkedContact, ParkedContact> change) : IShardParking
     {
         public bool Vouch(Guid node, int shard, long term) => parking.Vouch(node, shard, term);
 
-        public ParkedContact Leave(Guid node, int shard) => parking.Leave(node, shard) with { EchoedAt = clock.Now };
+        public ParkedContact Leave(Guid node, int shard) => change(parking.Leave(node, shard));
 
         public void Disturb(int shard) => parking.Disturb(shard);
     }

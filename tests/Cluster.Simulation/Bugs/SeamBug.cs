@@ -169,4 +169,13 @@ internal enum SeamBug : byte
 
     /// <summary>Moves: below the low watermark, a parent refuses the mark that would end the move.</summary>
     MarkNeedsSpace,
+
+    /// <summary>R22: a node endorses the leader that it forwards to, although no replica of its own is in that term.</summary>
+    EndorsedByHint,
+
+    /// <summary>R21: a follower that is unparked forgets the heartbeats that it has heard.</summary>
+    PromiseForgottenAtUnparking,
+
+    /// <summary>R24: the lease confirms a write that changed nothing.</summary>
+    LeaseConfirmsWrite,
 }

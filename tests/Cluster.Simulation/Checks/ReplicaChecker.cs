@@ -107,6 +107,8 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
     {
         if (message is StateSaved { Error: null } saved)
             _votes.Saved(saved.State);
+        else if (message is ShardInbound { Message: ForwardRequest request } inbound && _replica?.Core is { } core)
+            shard.Checker.Reads.Takes(core, node.Id, inbound.From, request.Batch);
     }
 
     public void BeforeEffect(in Effect effect)
@@ -176,8 +178,10 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
                 && !batch.Attempt.MayBeAppended;
             if (hasFailedCondition)
                 shard.Checker.FoundKey(_replica!, BitConverter.ToInt32(batch.Key(i)), arrivedAt);
-            if (hasFailedCondition || batch[i] is { Kind: CommandKind.Get or CommandKind.Call, IsWrite: false })
-                shard.Checker.ServedRead(_replica!, _ledTerm, arrivedAt);
+            bool hasDeletedNothing = batch[i].Kind == CommandKind.Delete && batch.ReplyTo(i).Integer == 0
+                && batch is { Attempt.MayBeAppended: false, IsExplicit: false };
+            if (hasFailedCondition || hasDeletedNothing || batch[i] is { Kind: CommandKind.Get or CommandKind.Call, IsWrite: false })
+                shard.Checker.Reads.Served(_replica!, _ledTerm, batch, arrivedAt);
         }
 
         if (written.IsNone)
@@ -200,7 +204,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
         }
 
         _votes.HasTerm(core.Term);
-        shard.Checker.Leases.Check(replica);
+        shard.Checker.Reads.CheckLease(replica);
         _incarnation = core.Incarnation;
         if (!_isTruncating)
         {

@@ -14,7 +14,6 @@ namespace Cluster.Simulation.Checks;
 /// <item>all replicas commit the same records, and each is durable on a majority;</item>
 /// <item>an acknowledged write meets its policy, without the readers;</item>
 /// <item>a reader gets a vote only by a change of its role, a roll call or an unsafe recovery;</item>
-/// <item>a deposed leader serves no read;</item>
 /// <item>timestamps go back only at a clock record.</item>
 /// </list>
 /// </summary>
@@ -36,7 +35,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
 
     public RestChecker Rests => field ??= new RestChecker(world, Committed, _leaders);
 
-    public LeaseChecker Leases { get; } = new(world, shard);
+    public ReadChecker Reads => field ??= new ReadChecker(world, shard, _leaders);
 
     public SessionChecker Sessions { get; } = new(world);
 
@@ -65,7 +64,7 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         world.Coverage.ElectionsApart += replica.Node.IsCurrent ? 0 : 1;
         if (!_leaders.TryAdd(term, (replica.Node.Index, world.Loop.Now)))
             world.Fail($"{replica}: leads term {term}, which node {_leaders[term].Node} has led");
-        Leases.Elected(term);
+        Reads.Elected(term);
 
         if (_leaders.TryGetValue(new Term(term.Value - 25), out var earlier) && world.Loop.Now - earlier.ElectedAt < 1_000_000)
             world.Fail($"{replica}: leadership circles, with 25 elections in one second");
@@ -116,16 +115,6 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
         world.Coverage.ConfigurationsCommitted += record.Kind == RecordKind.Configuration ? 1 : 0;
         world.Coverage.ClockRecords += record.Kind == RecordKind.Clock ? 1 : 0;
         world.Coverage.CommitsApart += replica.Node.IsCurrent ? 0 : 1;
-    }
-
-    /// <summary>R7: no newer leader existed when the read arrived.</summary>
-    public void ServedRead(SimulatedReplica replica, Term term, long arrivedAt)
-    {
-        foreach (var (newer, leader) in _leaders)
-        {
-            if (newer > term && leader.ElectedAt < arrivedAt)
-                world.Fail($"{replica}: serves a read in term {term} that arrived after the election of term {newer}");
-        }
     }
 
     /// <summary>R7: a command that has found a key is answered only if the key had a committed value after its arrival.</summary>

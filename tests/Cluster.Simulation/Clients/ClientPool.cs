@@ -28,6 +28,7 @@ internal sealed class ClientPool
     private readonly HistoryKey[] _bulkKeys;
     private readonly List<Operation> _operations = [];
     private readonly Dictionary<(NodeProcess, int Shard), SimulatedCombiner> _combiners = [];
+    private readonly List<long> _staleReadsAt = [];
     private readonly long[] _servedAt;
     private readonly long _busyThinkMicros;
     private long _busyUntil;
@@ -207,6 +208,13 @@ internal sealed class ClientPool
         }
     }
 
+    /// <summary>A lease has outlasted a frozen clock. The history leaves out the reads that are under way, but no write.</summary>
+    public void MayReadStaleNow()
+    {
+        _world.Coverage.ReadsAfterFreezeExempt++;
+        _staleReadsAt.Add(_world.Loop.Now);
+    }
+
     public void CheckHistory()
     {
         // An unsafe recovery may commit records that a later leader had discarded.
@@ -217,6 +225,8 @@ internal sealed class ClientPool
         foreach (var key in History)
         {
             key.Operations.RemoveAll(static operation => operation.Outcome == Outcome.Rejected);
+            key.Operations.RemoveAll(read =>
+                read.Kind == OperationKind.Get && _staleReadsAt.Exists(at => read.InvokedAt <= at && at <= read.ReturnedAt));
             if (checker.IsLinearizable(key.Operations, key.CheckedUntil))
                 continue;
             long end = checker.FirstBadMoment(key.Operations);

@@ -69,6 +69,13 @@ internal sealed partial class FaultPlan
         world.Coverage.Suspensions++;
         long duration = random.Between(1_300_000, 4_000_000);
         Pause(node, duration);
+        if (world.Settings.FreezesClocks && node.IsUp)
+        {
+            world.Coverage.FrozenClocks++;
+            world.Trace(node, $"its monotonic clock stands still meanwhile");
+            node.Clock.Freeze();
+        }
+
         Later(random.Between(500, 20_000), () => Isolate(node, inward: true, outward: true, duration + random.Between(100_000, 1_500_000)));
         Later(duration, world.Clients.Burst);
     }

@@ -1,3 +1,4 @@
+using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Shards.Clocks;
 using Cluster.Simulation.World;
@@ -5,8 +6,8 @@ using Cluster.Simulation.World;
 namespace Cluster.Simulation.Nodes;
 
 /// <summary>
-/// The clocks of one machine. The monotonic clock has its own offset and rate, within the bound that leases assume.
-/// The wall clock drifts and jumps.
+/// The clocks of one machine. The monotonic clock has its own offset and rate, within the bound that leases assume. It may also
+/// stand still during a pause, which breaks that bound. The wall clock drifts and jumps.
 /// </summary>
 internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeProvider
 {
@@ -16,12 +17,22 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
     private readonly long _offset = random.Between(1_000_000, 1_000_000_000);
     private readonly double _rate = 1 + random.Between(-20, 20) / 1000.0;
     private readonly double _wallDrift = random.Between(-1_000, 1_000) / 1e6;
+    private readonly List<(long Reading, long Micros)> _freezes = [];
+    private long _frozenMicros;
+    private long? _frozenAt;
     private long _wallOffset = random.Between(-50_000, 50_000);
     private long _forgottenAt;
     private long _driftsSince;
 
     /// <summary>Monotonic, µs.</summary>
-    public long Now => _offset + (long)(loop.Now * _rate);
+    public long Now => _offset + (long)(((_frozenAt ?? loop.Now) - _frozenMicros) * _rate);
+
+    /// <summary>For cluster time, which never stands still here. So the checks of expiry hold in runs with frozen clocks too.</summary>
+    public TimeProvider Running => field ??= new RunningClock(this);
+
+    /// <summary>A lease from before the last freeze may still seem to hold.</summary>
+    public bool WasFrozenLately =>
+        _frozenAt is not null || (_freezes is [.., var last] && Now - last.Reading < ReplicaSettings.PromiseMicros);
 
     public bool WasWrongLately => IsWrong || loop.Now < _forgottenAt;
 
@@ -36,7 +47,19 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
 
     private bool HasDriftedFar => Math.Abs(Drift) > 150_000;
 
-    public long ToVirtualTime(long monotonic) => (long)((monotonic - _offset) / _rate);
+    public long ToVirtualTime(long monotonic) =>
+        (long)((monotonic - _offset) / _rate) + _freezes.Sum(freeze => freeze.Reading < monotonic ? freeze.Micros : 0);
+
+    public void Freeze() => _frozenAt ??= loop.Now;
+
+    public void Thaw()
+    {
+        if (_frozenAt is not { } since)
+            return;
+        _freezes.Add((Now, loop.Now - since));
+        _frozenMicros += loop.Now - since;
+        _frozenAt = null;
+    }
 
     public void JumpTo(long wallOffset)
     {
@@ -63,6 +86,20 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
         var timer = new ProcessTimer(loop, Process!, _rate, () => callback(state));
         timer.Change(dueTime, period);
         return timer;
+    }
+
+    private long RunningNow() => _offset + (long)(loop.Now * _rate);
+
+    private sealed class RunningClock(NodeClock clock) : TimeProvider
+    {
+        public override long TimestampFrequency => clock.TimestampFrequency;
+
+        public override long GetTimestamp() => clock.RunningNow();
+
+        public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            clock.CreateTimer(callback, state, dueTime, period);
     }
 
     /// <summary>A periodic timer. Events of an earlier setting stay in the loop and are ignored.</summary>

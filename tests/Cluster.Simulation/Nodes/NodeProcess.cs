@@ -158,6 +158,8 @@ internal sealed class NodeProcess
     public void Resume()
     {
         _isPaused = false;
+        if (IsAlive)
+            Node.Clock.Thaw();
         long timerDelay = _world.Random.Chance(0.7) ? 1_000 : 0;
         foreach (var input in _postponed.ToArray())
         {
@@ -252,7 +254,7 @@ internal sealed class NodeProcess
 
     private NodeClocks StartClocks()
     {
-        var hybrid = new HybridClock(Node.Clock, TimeSpan.FromMicroseconds(ClockChecker.SkewMaxMicros));
+        var hybrid = new HybridClock(Node.Clock.Running, TimeSpan.FromMicroseconds(ClockChecker.SkewMaxMicros));
         var clocks = new NodeClocks(hybrid, _world.NextId()) { Planted = _world.Options.CoreBug };
         if (Node.SavedClock is { } saved)
             clocks.Restore(saved, Node.Disk.BootId);

@@ -48,6 +48,7 @@ internal sealed class SimulatedLinks : IShardPeers
             writer.Clear();
             var packet = PacketTo(link);
             (packet.Shard, packet.Kind, packet.Body) = (replica.Shard.Index, PeerItem.Write(message, writer), writer.ToArray());
+            packet.Source = new(_world.Loop.Now, replica.Core?.Term ?? default, replica.Core?.Incarnation ?? 0);
             packet.IsData = !LinkPort.IsUrgent(message);
             _world.Network.Send(packet);
         }
@@ -77,7 +78,10 @@ internal sealed class SimulatedLinks : IShardPeers
         var replica = _process.Replicas[packet.Shard];
         if (packet.Kind != PeerItemKind.ReplicaStatus)
             Parking.Disturb(replica.Shard.Id);
-        replica.Post(new ShardInbound(link.Peer.Id, PeerItem.Read(packet.Kind, packet.Body)));
+        var message = PeerItem.Read(packet.Kind, packet.Body);
+        if (message is ForwardRequest request)
+            replica.Shard.Checker.Reads.Arrives(request.Batch, packet.Source);
+        replica.Post(new ShardInbound(link.Peer.Id, message));
     }
 
     public void Tick()

@@ -93,6 +93,7 @@ internal sealed class SimulatedNode
             return;
         _world.Trace(this, $"crashes");
         (Process, DownSince) = (null, _world.Loop.Now);
+        Clock.Thaw();
         Disk.Crash();
         process.Kill();
     }

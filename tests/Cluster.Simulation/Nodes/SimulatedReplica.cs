@@ -48,6 +48,11 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
     /// <summary>Null while the store is not open.</summary>
     public ReplicaCore? Core => Host.Core;
 
+    /// <summary>Of the running core.</summary>
+    public ReadMode Reads { get; private set; }
+
+    public bool HoldsLease => Core is { ConfirmedUntil: not long.MaxValue and var until } && Node.Clock.Now < until;
+
     /// <summary>The message that the host is processing.</summary>
     public object? Current { get; private set; }
 
@@ -157,13 +162,14 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
     {
         start = start with { Settings = _world.Settings.Adjust(start.Settings, Node.Index) };
         start = _world.Bugs?.Starting(this, start) ?? start;
+        Reads = start.Settings.Reads;
         Checker.Started(this, start);
         return start;
     }
 
     private void Observe(in Effect effect)
     {
-        _world.Coverage.Count(effect, this);
+        _world.Coverage.Count(effect);
         if (effect is { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Candidate } && Current is ShardInbound { Message: RollCallMessage })
             _world.Coverage.ShardsContinued++;
         Checker.BeforeEffect(effect);

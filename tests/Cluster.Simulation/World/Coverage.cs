@@ -8,7 +8,6 @@ using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
 using Cluster.Simulation.Clients;
-using Cluster.Simulation.Nodes;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Simulation.World;
@@ -22,7 +21,7 @@ internal sealed class Coverage
     public long FieldsExpired, FieldsHidden;
     public long FalseHints;
     public long DirectReads, DirectReadsUnconfirmed;
-    public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads;
+    public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads, EndorsedReads;
     public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
     public long SessionRetries, SessionRepeats, SessionGaps, WatchesInherited;
 
@@ -74,7 +73,7 @@ internal sealed class Coverage
     // Clocks.
     public long Rests, RestsWhileParked;
     public long SeedsWithClockFaults, ClockJumps, ClocksReportedWrong, LeapsOfAllClocks, LeapsFollowed, ClockRecords;
-    public long StartsFromWallClocks, TimeUnknowable;
+    public long StartsFromWallClocks, TimeUnknowable, FrozenClocks, ReadsAfterFreezeExempt;
 
     // Unsafe recoveries. "Apart" counts what the excluded nodes do among themselves.
     public long Recoveries, ElectionsApart, CommitsApart, TopologiesApart;
@@ -132,7 +131,7 @@ internal sealed class Coverage
         _ => 0,
     };
 
-    public void Count(in Effect effect, SimulatedReplica replica) => _ = effect.Kind switch
+    public void Count(in Effect effect) => _ = effect.Kind switch
     {
         EffectKind.TruncateAfter => Truncations++,
         EffectKind.StorePart => effect.PullAnswer.IsAhead ? PartsAhead++ : Parts++,
@@ -140,8 +139,7 @@ internal sealed class Coverage
         EffectKind.TransferFailed => TransfersFailed++,
         EffectKind.AppendConfiguration => ConfigurationChanges++,
         EffectKind.NeedsResync => effect.Cause == ResyncCause.PositionGone ? PositionsGone++ : StrangersRejected++,
-        EffectKind.ReadsConfirmed =>
-            replica is { Current: Wake or EndBurst, Core.Configuration.Majority: > 1 } ? LeaseReads++ : ReadRounds++,
+        EffectKind.ReadsConfirmed => ReadRounds++,
         EffectKind.RoleChanged => effect.Loss switch
         {
             LeadershipLoss.QuorumLost => QuorumsLost++,

@@ -33,6 +33,9 @@ internal sealed class DrawnSettings
     private readonly bool _mixesReads;
     private readonly bool _hasUnequalTimeouts;
 
+    /// <summary>Some replicas have not learned of feature level 9.</summary>
+    private readonly bool _mixesLevels;
+
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
         (_random, _coreBug) = (random, options.CoreBug);
@@ -41,6 +44,8 @@ internal sealed class DrawnSettings
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
         _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
         _hasUnequalTimeouts = options.HasUnequalTimeouts ?? (isWild && options.Seed % 19 < 5);
+        _mixesLevels = isWild && options.Seed % 29 < 4;
+        FreezesClocks = options.FreezesClocks ?? (isWild && options.Seed % 23 < 6);
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
@@ -54,6 +59,8 @@ internal sealed class DrawnSettings
             ElectionTimeout = TimeSpan.FromMicroseconds(ElectionTimeoutMicros),
             WriteTimeout = TimeSpan.FromMilliseconds(random.Between(1_500, 4_000)),
             Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
+            // Rates differ by up to 4 %, so that leaves no margin.
+            ClockDriftPercent = options.Seed % 2 == 0 ? 4 : 10,
             AnswerBytesMax = random.Chance(0.7) ? 512 : 4096,
             LargeBatchBytes = LargeBatchBytes,
             StringPageBits = hasSmallPages ? 2 + (int)(options.Seed / 6 % 3) : StoredString.DefaultPageBits,
@@ -99,6 +106,8 @@ internal sealed class DrawnSettings
 
     public bool FillsDisks { get; }
 
+    public bool FreezesClocks { get; }
+
     public bool SharesSyncs { get; }
 
     public long WalKeepBytes { get; }
@@ -115,6 +124,7 @@ internal sealed class DrawnSettings
         Planted = _coreBug,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
         AllowsLevel7 = () => _electsEarly,
+        AllowsLevel9 = !_electsEarly || (_mixesLevels && _random.Chance(0.5)) ? static () => false : core.AllowsLevel9,
         PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
     };
 

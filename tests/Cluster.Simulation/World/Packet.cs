@@ -3,6 +3,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Simulation.Checks;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;
@@ -29,6 +30,9 @@ internal sealed class Packet(Network network, SimulatedNode from, SimulatedNode 
     public PeerItemKind Kind { get; set; }
 
     public bool IsData { get; set; }
+
+    /// <summary>For the checks alone.</summary>
+    public ForwardSource Source { get; set; }
 
     /// <summary>Null in a heartbeat.</summary>
     public byte[]? Body { get; set; }

@@ -69,6 +69,9 @@ internal sealed record SimulationOptions
     /// <summary>A replica draws its election timeout at each start. Null: in five of nineteen seeds with all faults.</summary>
     public bool? HasUnequalTimeouts { get; init; }
 
+    /// <summary>A suspended machine's monotonic clock stands still. Null: in six of twenty-three seeds with all faults.</summary>
+    public bool? FreezesClocks { get; init; }
+
     /// <summary>Some clients use, flush and swap numbered databases.</summary>
     public bool? HasDatabases { get; init; }
 

@@ -32,6 +32,9 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// </summary>
     public CommandBatch Batch { get; } = batch;
 
+    /// <summary>R22: the incarnation of the sender's replica, which was in <see cref="Term"/> after this read began. 0: none.</summary>
+    internal long Endorsement { get; init; }
+
     /// <summary>Sending side: where its bytes count until it is released.</summary>
     internal (ForwardBacklog? Backlog, int Bytes) Charge { get; init; }
 

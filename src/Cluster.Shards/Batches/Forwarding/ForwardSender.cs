@@ -74,6 +74,9 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     private readonly record struct InFlight(CommandBatch Batch, long Number);
 
+    /// <summary>The core that runs on this node, if any. Only it can endorse a read: the term here follows hints, and can fall.</summary>
+    public Func<ReplicaCore?> RunningCore { get; set; } = static () => null;
+
     public int QueuedCount => _queued.Count;
 
     public int UnansweredCount => _inFlight.Count + _doubts.Count;
@@ -295,9 +298,17 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             batch.Trace?.Enter(WriteTrace.Forward, self);
             batch.Retain();
             bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
-            peers.Send(_leader, shard, new ForwardRequest(_stream, number, _term, batch, isAhead) { Charge = (_backlog, bytes) });
+            var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
+            {
+                Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch),
+            };
+            peers.Send(_leader, shard, request);
         }
     }
+
+    /// <summary>A try of a blocking command changes who waits at the leader, so it is more than a read.</summary>
+    private long EndorsementOf(CommandBatch batch) =>
+        batch is { OnlyReads: true, Blocked: null } && RunningCore() is { } core ? core.EndorsementFor(new Term(_term)) : 0;
 
     private void Probe(long now)
     {

@@ -24,7 +24,13 @@ internal sealed class DirectReader(
     private readonly MonotonicClock _clock = new(time);
     private long _confirmedUntil = long.MinValue;
 
+    /// <summary>The end of the lease whose renewal a read has asked for.</summary>
+    private long _renewed;
+
     public Term Term => term;
+
+    /// <inheritdoc cref="ReplicaSettings.RenewalMicros"/>
+    public long RenewalMicros { get; init; }
 
     /// <summary>Before this monotonic time no other replica can lead (R7). The shard's actor sets it.</summary>
     public long ConfirmedUntil
@@ -34,6 +40,14 @@ internal sealed class DirectReader(
         {
             if (value != _confirmedUntil) Volatile.Write(ref _confirmedUntil, value);
         }
+    }
+
+    /// <summary>False if the shard has to confirm the read. Once per lease that holds for a read at half time, which renews it.</summary>
+    public bool TryConfirm(long now)
+    {
+        long until = ConfirmedUntil;
+        if (now >= until) return false;
+        return now < until - RenewalMicros || Volatile.Read(ref _renewed) == until || Interlocked.Exchange(ref _renewed, until) == until;
     }
 
     /// <summary>Sets all replies or none. Unless the batch is READONLY, they count only once the leadership is confirmed.</summary>

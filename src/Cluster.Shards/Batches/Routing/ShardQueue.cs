@@ -77,7 +77,7 @@ public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimePro
         // R7: the clock and the confirmation are read after the keys.
         Volatile.ReadBarrier();
         (batch.Shard, batch.Progress.SubmittedAt) = (Shard, _clock.Now);
-        if (isAnswered = (batch.ReadOnly || batch.Progress.SubmittedAt < reader.ConfirmedUntil) && Reader == reader)
+        if (isAnswered = (batch.ReadOnly || reader.TryConfirm(batch.Progress.SubmittedAt)) && Reader == reader)
         {
             batch.Complete();
             return true;

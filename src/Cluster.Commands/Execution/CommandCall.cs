@@ -44,6 +44,10 @@ public ref struct CommandCall
         keys.EndCommand();
     }
 
+    /// <summary>What a handler throws for a bug or a damaged key. It has changed nothing outside its <see cref="Keyspace"/>.</summary>
+    internal static bool IsFault(Exception error) => error is InvalidDataException or ArgumentException or IndexOutOfRangeException
+        or ArithmeticException or InvalidCastException or NullReferenceException or KeyNotFoundException;
+
     /// <inheritdoc cref="CommandArguments.Is"/>
     public readonly bool Is(int index, ReadOnlySpan<byte> word) => Arguments.Is(index, word);
 

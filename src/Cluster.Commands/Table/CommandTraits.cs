@@ -65,6 +65,9 @@ public enum CommandTraits
     /// <summary>CLIENT PAUSE WRITE holds it, although it is no write.</summary>
     PausedAsWrite = 1 << 25,
 
+    /// <summary>Reads only the hash, set or sorted set that its first argument names. A connection may run it itself (C72).</summary>
+    Direct = 1 << 26,
+
     FastRead = ReadOnly | Fast,
     FastWrite = Write | Fast,
 }

@@ -170,6 +170,9 @@ public sealed class CommandBatch
 
     public CommandArguments CallArguments(int index) => Arguments.CallArguments(index);
 
+    /// <summary>The command's key, or the first argument of a call that has one.</summary>
+    internal ReadOnlySpan<byte> FirstName(int index) => this[index].Kind == CommandKind.Call ? CallArguments(index)[1] : Key(index);
+
     /// <summary>
     /// Begins a <see cref="CommandKind.Transaction"/>. Then follow that many <see cref="AddWatch"/> and one <see cref="EndTransaction"/>,
     /// before the next command begins.

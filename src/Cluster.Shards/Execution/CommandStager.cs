@@ -100,8 +100,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         {
             batch.Replies.SetNoMemory(index);
         }
-        catch (Exception fault) when (fault is InvalidDataException or ArgumentException or IndexOutOfRangeException
-            or ArithmeticException or InvalidCastException or NullReferenceException or KeyNotFoundException)
+        catch (Exception fault) when (CommandCall.IsFault(fault))
         {
             // Nothing outside the staged writes has changed, so the shard goes on. Its other keys do not depend on a damaged one.
             faulted(fault);

@@ -25,6 +25,9 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     private bool _hintMissing;
     private long _cachedPageChanges;
 
+    /// <summary>The bytes by which this store's writes have grown the cache.</summary>
+    private long _cacheGrowth;
+
     public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage(), Live = new LiveData(options.Epochs) };
 
     public DataFileTable DataFiles { get; } = new();
@@ -65,6 +68,12 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     /// <summary>Records that do not justify logging a slot advance. Owner only.</summary>
     public QuietRecords Quiet { get; } = new();
 
+    /// <summary>
+    /// Copies of deleted strings stay until reads displace them, so writes alone must not grow the cache far past the live data. A split
+    /// leaves its rings half full.
+    /// </summary>
+    private bool MayGrowCache => _cacheGrowth < 2 * Directory.Usage!.AllLiveBytes;
+
     /// <summary>Any thread.</summary>
     public Lsn CommitLsn => new(Volatile.Read(ref _commit));
 
@@ -83,13 +92,15 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
 
-    /// <summary>Follows the put in the overlay. Most strings are not read soon after their write, so only a read copies them.</summary>
+    /// <summary>Follows the put in the overlay. The next command on a collection needs its head and small pages, so those make room.</summary>
     public void CachePut(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (hash.IsPage)
             _cachedPageChanges++;
-        if (hash.IsPage || location.Tag != 0)
+        if ((hash.IsPage || location.Tag != 0) && key.Length + value.Length <= CollectionCache.EntryBytesMax)
             Cache?.Put(NumberInCache, hash, location, key, value, CacheGeneration);
+        else if (Cache is not null && (hash.IsPage || !hash.IsHidden))
+            _cacheGrowth += Cache.PutIfRoom(NumberInCache, hash, location, key, value, CacheGeneration, MayGrowCache);
     }
 
     /// <summary>Follows the delete in the overlay.</summary>

@@ -48,7 +48,9 @@ internal sealed class RecordAppender(ShardStore store, ShardStoreOptions options
         KeyOperationWriter.Write(payload, KeyOperationKind.Put, key, value, expiresAt, tag, store.Databases.LabelOf(key));
         var lsn = Commit(session, opening, out var record);
         var place = KeyState.Locate(record, record.Length - (int)length, (int)length, expiresAt != 0, tag);
-        state.Overlay.AddPut(state.Hash(key), lsn, place, record.Length, expiresAt);
+        var hash = state.Hash(key);
+        state.Overlay.AddPut(hash, lsn, place, record.Length, expiresAt);
+        state.CachePut(hash, place, key, value);
         return AppendResult.At(lsn);
     }
 

@@ -1,13 +1,14 @@
 using System.Globalization;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
+using Cluster.Commands;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Reads;
 
-/// <summary>C70, C71 and S40, on real threads and files.</summary>
+/// <summary>C70 to C72 and S40, on real threads and files.</summary>
 public sealed class DirectReadTests : ShardTestKit
 {
     [Fact]
@@ -48,6 +49,90 @@ public sealed class DirectReadTests : ShardTestKit
         Assert.Equal(["nil"], await Get(client, "old"));
         Assert.Equal("1", await client.Count(0));
         Assert.StartsWith("WRONGTYPE", await client.Get(0, "hash"), StringComparison.Ordinal);
+    }
+
+    [Theory, InlineData(5), InlineData(20_000)]
+    public async Task The_fields_of_a_cache_entry_are_read_on_the_calling_thread_and_counted(int bytes)
+    {
+        using var shards = await Start(nodes: 1);
+        var (node, client, data) = (shards.Nodes[0], Direct(shards.Nodes[0]), new string('d', bytes));
+        await client.Call(0, "hset", "entry", "absexp", "-1", "data", data);
+        await client.Set(0, "a", "1");
+        string[] replies = await client.Submit(0, batch =>
+        {
+            TestClient.AddCall(batch, "hmget", "entry", "absexp", "sldexp", "data");
+            batch.Add(CommandKind.Get, "a"u8);
+            TestClient.AddCall(batch, "hget", "absent", "data");
+        });
+        Assert.Equal([$"*3 $2 -1 $-1 ${bytes} {data}", "1", "$-1"], replies);
+        Assert.Equal((1, 2L, 1L), (client.AnsweredDirectly, node.Cell.Traffic.Hits, node.Cell.Traffic.Misses));
+    }
+
+    [Fact]
+    public async Task Every_direct_command_replies_as_the_shard_does_for_small_paged_absent_and_wrong_keys()
+    {
+        using var shards = await Start(nodes: 1);
+        var (direct, queued) = (Direct(shards.Nodes[0]), shards.Nodes[0].Client());
+        foreach (int count in (int[])[2, 200])
+        {
+            string[] members = [.. Enumerable.Range(0, count).Select(number => $"{number}")];
+            await queued.Call(0, ["hset", $"Hash{count}", .. members.SelectMany(member => (string[])[member, $"value of {member}"])]);
+            await queued.Call(0, ["sadd", $"Set{count}", "a member that is no number", .. members]);
+            await queued.Call(0, ["zadd", $"SortedSet{count}", .. members.SelectMany(member => (string[])[member, member])]);
+        }
+
+        await queued.Set(0, "string", "1");
+        foreach (var command in DataCommands.All.Where(command => command.HasAny(CommandTraits.Direct)))
+        {
+            int before = direct.AnsweredDirectly;
+            foreach (string key in (string[])[$"{command.Group}2", $"{command.Group}200", "absent", "string"])
+            {
+                string[] call = command.Arity == 2 ? [command.Name, key] : [command.Name, key, "1"];
+                Assert.Equal(await queued.Call(0, call), await direct.Call(0, call));
+            }
+
+            Assert.Equal((command.Name, 3), (command.Name, direct.AnsweredDirectly - before));
+        }
+    }
+
+    [Fact]
+    public async Task Expiring_fields_and_long_reads_are_left_to_the_shard()
+    {
+        using var shards = await Start(nodes: 1);
+        var client = Direct(shards.Nodes[0]);
+        await client.Call(0, "hsetex", "expiring", "EX", "1000", "FIELDS", "1", "field", "1");
+        await client.Call(0, ["sadd", "large", .. Enumerable.Range(0, 30_000).Select(number => $"m{number}")]);
+        Assert.Equal("$1 1", await client.Call(0, "hget", "expiring", "field"));
+        Assert.StartsWith("*30000 ", await client.Call(0, "smembers", "large"), StringComparison.Ordinal);
+        Assert.Equal(0, client.AnsweredDirectly);
+    }
+
+    /// <summary>Both values have pages of their own, which one record changes.</summary>
+    [Fact]
+    public async Task A_direct_read_of_a_hash_sees_its_pages_at_one_commit_and_no_older_than_the_last_reply()
+    {
+        using var shards = await Start(nodes: 1);
+        var (writer, reader, padding) = (shards.Nodes[0].Client(), Direct(shards.Nodes[0]), new string('.', 300));
+        int acknowledged = 0;
+        await writer.Call(0, "hset", "hash", "first", $"0{padding}", "second", $"0{padding}");
+        var writing = Task.Run(async () =>
+        {
+            for (int number = 1; number <= 200; number++)
+            {
+                await writer.Call(0, "hset", "hash", "first", $"{number}{padding}", "second", $"{number}{padding}");
+                Volatile.Write(ref acknowledged, number);
+            }
+        });
+        for (int least = 0; least < 200 && !writing.IsFaulted;)
+        {
+            least = Volatile.Read(ref acknowledged);
+            string[] lines = (await reader.Call(0, "hmget", "hash", "first", "second")).Split(' ');
+            Assert.Equal(lines[2], lines[4]);
+            Assert.InRange(int.Parse(lines[2].TrimEnd('.'), CultureInfo.InvariantCulture), least, 200);
+        }
+
+        await writing;
+        Assert.True(reader.AnsweredDirectly > 0);
     }
 
     [Fact]

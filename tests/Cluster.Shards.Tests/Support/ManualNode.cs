@@ -24,7 +24,10 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
         Advance(seconds: 100);
         var files = new SimulatedFileLayer();
         files.CreateFolder("/data");
-        var environment = StorageEnvironment.ForProcess(new ImmediateScheduler()) with { Files = files, Time = _time, Parallel = false };
+        var environment = StorageEnvironment.ForProcess(new ImmediateScheduler()) with
+        {
+            Files = files, Time = _time, Parallel = false, Cache = null,
+        };
         Local = new LocalShard(new LocalShardOptions
         {
             Shard = 0,

@@ -67,6 +67,8 @@ internal sealed class TestShardNode : IDisposable
         _owner.Network.Reconnect(Id);
         _writers = new WriterPool(1);
         var environment = StorageEnvironment.ForProcess(_writers) with { Files = Files };
+        // A test with such a buffer wants its values on the disk alone.
+        if (_owner.BufferBytes <= 64 << 10) environment = environment with { Cache = null };
         if (_owner.GuardsSpace)
             environment = environment with { Space = SpaceGuard.Open(_folder, new SpaceLimits { ReserveBytes = 4096 }, environment) };
         var states = NodeStateFile.Open(_folder, environment, Id);

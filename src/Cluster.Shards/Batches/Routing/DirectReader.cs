@@ -6,7 +6,7 @@ using Cluster.Storage.Time;
 namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>
-/// Reads a batch of GETs on the thread of its connection, so that one shard's reads use many cores (docs/design/commands.md#direct-reads).
+/// Reads a batch on the thread of its connection, so that one shard's reads use many cores (docs/design/commands.md#direct-reads).
 /// It takes only the plain case, and leaves any other batch to the shard untouched. A replica has one for each role and term. Any thread.
 /// </summary>
 /// <param name="term">The term in which the replica leads. None: it serves only READONLY batches.</param>
@@ -16,10 +16,13 @@ internal sealed class DirectReader(
     private const int KeysMax = 256;
 
     /// <summary>Larger replies would hold an event loop, and need the shard's limits.</summary>
-    private const int ReplyBytesMax = 256 << 10;
+    public const int ReplyBytesMax = 256 << 10;
 
     [ThreadStatic]
     private static SpaceKeys? t_keys;
+
+    [ThreadStatic]
+    private static DirectCalls? t_calls;
 
     private readonly MonotonicClock _clock = new(time);
     private long _confirmedUntil = long.MinValue;
@@ -60,7 +63,9 @@ internal sealed class DirectReader(
         Span<byte> spaces = stackalloc byte[batch.Count];
         try
         {
-            if (TryFind(batch, spaces, hashes, found) && ArePlain(batch, found, out int hits) && TryCopy(batch, spaces, hashes, found))
+            var (commit, now) = (store.CommitLsn, hybrid.Now);
+            if (TryFind(batch, commit, spaces, hashes, found) && ArePlain(batch, found, now, out int hits)
+                && TryCopy(batch, spaces, hashes, found) && TryCall(batch, commit, now, spaces, hashes))
             {
                 Count(batch, hashes, hits);
                 return true;
@@ -75,43 +80,46 @@ internal sealed class DirectReader(
         return false;
     }
 
+    private static bool IsWithinLimits(CommandBatch batch, long replyBytes) =>
+        replyBytes <= ReplyBytesMax && (!batch.Allowance.IsPresent || replyBytes < batch.Allowance.Bytes);
+
     private bool Takes(CommandBatch batch)
     {
         if (batch.HasWrite || batch.Count > KeysMax || (batch.ReadOnly ? batch.MaxStalenessMicros > 0 : term.IsNone)) return false;
         for (int i = 0; i < batch.Count; i++)
-            if (batch[i].Kind != CommandKind.Get || batch.IsAnswered(i)) return false;
+            if (batch.IsAnswered(i) || (batch[i].Kind != CommandKind.Get && DirectCalls.CommandOf(batch, i) is null)) return false;
         return !batch.Attempt.FollowsDeferred && !router.ReplyMemory.IsShort;
     }
 
-    private bool TryFind(CommandBatch batch, Span<byte> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
+    private bool TryFind(CommandBatch batch, Lsn commit, Span<byte> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
     {
-        var commit = store.CommitLsn;
         var keys = t_keys ??= new SpaceKeys();
         for (int i = 0; i < hashes.Length; i++)
         {
             int database = batch[i].Database;
             spaces[i] = i > 0 && database == batch[i - 1].Database ? spaces[i - 1] : (byte)store.Databases.CommittedSpaceOf(database);
-            hashes[i] = store.HashOf(keys.Of(spaces[i], batch.Key(i)));
+            hashes[i] = store.HashOf(keys.Of(spaces[i], batch.FirstName(i)));
             if (hashes[i].IsHidden) return false;
         }
 
         return store.Settled.TryFind(commit, hashes, found);
     }
 
-    /// <summary>Only the shard deletes an expired key (S11), reads the pages of a string, defers a reply, and announces a miss.</summary>
-    private bool ArePlain(CommandBatch batch, ReadOnlySpan<KeyLookup> found, out int hits)
+    /// <summary>Only the shard expires a key (S11) or a field, reads the pages of a string, defers a reply, and announces a miss.</summary>
+    private bool ArePlain(CommandBatch batch, ReadOnlySpan<KeyLookup> found, long now, out int hits)
     {
-        long now = hybrid.Now, bytes = 0;
+        long bytes = 0;
         hits = 0;
-        foreach (ref readonly var lookup in found)
+        for (int i = 0; i < found.Length; i++)
         {
-            if (lookup.Tag != 0 || lookup.IsExpired(now)) return false;
+            ref readonly var lookup = ref found[i];
+            if (lookup.IsExpired(now) || (batch[i].Kind == CommandKind.Get ? lookup.Tag != 0 : KeyTags.HasFieldExpiry(lookup.Tag)))
+                return false;
             bytes += lookup.Location.Length;
             hits += lookup.Found ? 1 : 0;
         }
 
-        return bytes <= ReplyBytesMax && (!batch.Allowance.IsPresent || bytes < batch.Allowance.Bytes)
-            && (hits == found.Length || !router.Broker.Notifications.Includes(KeyEvent.Miss));
+        return IsWithinLimits(batch, bytes) && (hits == found.Length || !router.Broker.Notifications.Includes(KeyEvent.Miss));
     }
 
     /// <summary>Returns false if a value is not in memory, or if a merge has just moved it.</summary>
@@ -122,6 +130,7 @@ internal sealed class DirectReader(
         {
             if (i % DirectoryLoad.PrefetchMax == 0 && Math.Min(DirectoryLoad.PrefetchMax, hashes.Length - i) is var ahead)
                 store.Settled.PrefetchValues(hashes.Slice(i, ahead), found.Slice(i, ahead));
+            if (batch[i].Kind != CommandKind.Get) continue;
             if (!found[i].Found)
             {
                 batch.SetNil(i);
@@ -131,6 +140,19 @@ internal sealed class DirectReader(
             var key = keys.Of(spaces[i], batch.Key(i));
             var to = batch.SetBulk(i, Math.Max(0, found[i].ValueLength(key.Length)));
             if (store.ReadWholeFromMemory(hashes[i], found[i].Location, key, to) != ValueReadOutcome.Copied) return false;
+        }
+
+        return true;
+    }
+
+    private bool TryCall(CommandBatch batch, Lsn commit, long now, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes)
+    {
+        var calls = t_calls ??= new DirectCalls();
+        calls.Begin(batch, commit, now);
+        for (int i = 0; i < spaces.Length; i++)
+        {
+            if (batch[i].Kind == CommandKind.Get) continue;
+            if (!calls.TryRun(store, batch, i, spaces[i], hashes[i]) || !IsWithinLimits(batch, batch.ReplyLength)) return false;
         }
 
         return true;

@@ -15,8 +15,15 @@ internal sealed class SettledKeys(KeyState state)
     public bool TryFind(Lsn commit, ReadOnlySpan<KeyHash> hashes, Span<KeyLookup> found)
     {
         state.Directory.FindAll(hashes, found);
-        Volatile.ReadBarrier();
-        return !state.Overlay.Recent.AnyAfter(commit, hashes);
+        return AreUnchanged(commit, hashes);
+    }
+
+    /// <summary>For a key or one of its pages. Changes of pages are not noted, but each comes with one of their head (C18).</summary>
+    public bool TryFindPart(Lsn commit, in KeyHash head, in KeyHash part, out KeyLookup found)
+    {
+        found = default;
+        state.Directory.FindAll(new(in part), new(ref found));
+        return AreUnchanged(commit, new(in head));
     }
 
     /// <summary>Call it before the values of a few keys are read.</summary>
@@ -24,5 +31,11 @@ internal sealed class SettledKeys(KeyState state)
     {
         if (hashes.Length > 1)
             state.Cache?.Prefetch(state.NumberInCache, hashes, found);
+    }
+
+    private bool AreUnchanged(Lsn commit, ReadOnlySpan<KeyHash> hashes)
+    {
+        Volatile.ReadBarrier();
+        return !state.Overlay.Recent.AnyAfter(commit, hashes);
     }
 }

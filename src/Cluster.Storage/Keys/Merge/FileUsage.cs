@@ -21,6 +21,8 @@ internal sealed class FileUsage
     private long _live;
     private long _liveMax;
 
+    public long AllLiveBytes => Volatile.Read(ref _live);
+
     /// <summary>The live values have lost a quarter of their largest size since the store opened. Any thread.</summary>
     public bool HasShrunk => Volatile.Read(ref _live) < Volatile.Read(ref _liveMax) / 4 * 3;
 

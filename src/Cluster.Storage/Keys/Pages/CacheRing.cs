@@ -79,12 +79,16 @@ internal sealed unsafe class CacheRing
         public ushort Place;
         public ushort KeyLength;
 
-        /// <summary>The size is a multiple of <see cref="UnitBytes"/>, so its lowest bit is free to mark a use.</summary>
-        public ushort BytesAndUse;
+        /// <summary>The size in units of <see cref="UnitBytes"/>, above a bit that marks a use.</summary>
+        public ushort UnitsAndUse;
 
-        public readonly int Bytes => BytesAndUse & ~1;
+        public readonly int Bytes => (UnitsAndUse >> 1) * UnitBytes;
 
-        public bool WasUsed { readonly get => (BytesAndUse & 1) != 0; set => BytesAndUse = (ushort)(Bytes | (value ? 1 : 0)); }
+        public bool WasUsed
+        {
+            readonly get => (UnitsAndUse & 1) != 0;
+            set => UnitsAndUse = (ushort)((UnitsAndUse & ~1) | (value ? 1 : 0));
+        }
     }
 
     /// <summary>The first of the places that it has.</summary>
@@ -105,9 +109,24 @@ internal sealed unsafe class CacheRing
     /// <summary>Leaving needs no fence, which would wait until the lines of a new copy are in the processor's cache.</summary>
     public void Exit() => _gate.Exit(useMemoryBarrier: false);
 
-    /// <summary>Whether reads have missed enough, and such a copy would displace others.</summary>
-    public bool DeservesSplit(int copyBytes) =>
-        _missedBytes >= _bytes / BytesPerMissedByte && (_end > 0 || _next + sizeof(Copy) + copyBytes > _bytes) && End - First > 1;
+    /// <summary>Whether such a copy would displace others, and the ring has places to give away.</summary>
+    public bool NeedsSplit(int copyBytes) => !HasRoom(copyBytes) && End - First > 1;
+
+    /// <summary>Reads have missed enough for a split.</summary>
+    public bool IsMissed => _missedBytes >= _bytes / BytesPerMissedByte;
+
+    /// <summary>Like <see cref="Put"/>, unless that would displace another key's copy. Then the key has none afterwards.</summary>
+    public bool TryPutBesideOthers(
+        in CacheAddress address, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation)
+    {
+        var fits = HasRoom(key.Length + value.Length)
+            || (Find(address, key) is var own && own != null && own->Bytes >= sizeof(Copy) + key.Length + value.Length);
+        if (fits)
+            Put(address, location, key, value, generation);
+        else
+            Remove(address, key);
+        return fits;
+    }
 
     /// <param name="generation">Marks the copy as the key's newest value, unless it is 0.</param>
     public bool TryRead(in CacheAddress address, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation)
@@ -223,6 +242,9 @@ internal sealed unsafe class CacheRing
             | (Vector128.Equals(Vector128.Load(set + 4) & mask, wanted).ExtractMostSignificantBits() << 4);
     }
 
+    /// <summary>With the reserve of a value that has grown. A ring that has been round once stays full until it is split.</summary>
+    private bool HasRoom(int copyBytes) => _end == 0 && _next + (sizeof(Copy) + copyBytes) * 5 / 4 + UnitBytes <= _bytes;
+
     private uint* SetOf(uint bits) => _slots + (bits & _setMask) * SlotsPerSet;
 
     private Copy* CopyOf(uint slot) => (Copy*)(_memory + (slot & OffsetMask) * UnitBytes);
@@ -256,7 +278,7 @@ internal sealed unsafe class CacheRing
         _slots[slot] = 0;
         MakeRoom(needed);
         var copy = Claim(slot, TagOf(bits), needed);
-        (copy->Slot, copy->BytesAndUse) = ((ushort)slot, (ushort)needed);
+        (copy->Slot, copy->UnitsAndUse) = ((ushort)slot, (ushort)((needed / UnitBytes) << 1));
         return copy;
     }
 

@@ -11,8 +11,8 @@ namespace Cluster.Storage.Keys;
 /// The stores of a process share one. Any thread.
 /// </summary>
 /// <remarks>
-/// A key's hash names a place, and each ring has a range of places. The cache grows by splitting a ring in which reads miss, and shrinks
-/// by joining neighbours. A ring's places change only under its lock, so a key never has a copy in a second ring.
+/// A key's hash names a place, and each ring has a range of places. The cache grows by splitting a full ring, and shrinks by joining
+/// neighbours. A ring's places change only under its lock, so a key never has a copy in a second ring.
 /// S25: a copy is returned only for the store, key and location that it was made for. A store never uses a location for other bytes, so
 /// nothing is ever invalidated: after a write, a truncation or a snapshot the lookups simply name other locations or another store.
 /// S26: a page's copy that carries its store's <see cref="KeyState.CacheGeneration"/> is its newest value, and needs no lookup.
@@ -20,8 +20,14 @@ namespace Cluster.Storage.Keys;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CollectionCache
 {
-    /// <summary>The limit for a key and its value together. A larger one gains little from a saved system call.</summary>
+    /// <summary>A cache of any size takes a key and value of this size together. No cache takes a longer key.</summary>
     public const int EntryBytesMax = 4000;
+
+    /// <summary>The limit for a key and value where rings are large. Longer strings have pages, and are not read directly.</summary>
+    internal const int LargeEntryBytesMax = (64 << 10) + EntryBytesMax;
+
+    /// <summary>A ring holds at least this many large copies.</summary>
+    private const int LargeEntriesPerRing = 8;
 
     /// <summary>128 GiB.</summary>
     internal const long CapacityMax = (long)PlacesMax * CacheRing.BytesMax;
@@ -39,13 +45,14 @@ public sealed class CollectionCache
 
     private readonly CacheRing[] _places;
     private readonly int _ringBytes;
+    private readonly int _entryBytesMax;
     private readonly Lock _resizing = new();
     private volatile int _rings;
     private volatile int _ringsMax;
     private uint _lastStore;
 
-    /// <param name="bytesMin">What writes may fill, at least 8 KiB.</param>
-    /// <param name="bytesMax">What it grows to while reads miss. The index takes another 16th. Memory is touched only as it fills.</param>
+    /// <param name="bytesMin">What it starts with, at least 8 KiB.</param>
+    /// <param name="bytesMax">What it may grow to. The index takes another 16th. Memory is touched only as it fills.</param>
     public CollectionCache(long bytesMin, long bytesMax)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesMin, 8 << 10);
@@ -53,6 +60,7 @@ public sealed class CollectionCache
         ArgumentOutOfRangeException.ThrowIfGreaterThan(bytesMax, CapacityMax);
         var firstBytes = 1L << (int)long.Log2(bytesMin);
         _ringBytes = (int)Math.Min(firstBytes, CacheRing.BytesMax);
+        _entryBytesMax = Math.Clamp(_ringBytes / LargeEntriesPerRing, EntryBytesMax, LargeEntryBytesMax);
         (_rings, _ringsMax) = ((int)(firstBytes / _ringBytes), (int)Math.Min(bytesMax / _ringBytes, PlacesMax));
         _places = new CacheRing[BitOperations.RoundUpToPowerOf2((uint)_ringsMax)];
         for (int first = 0, width = _places.Length / _rings; first < _places.Length; first += width)
@@ -108,7 +116,7 @@ public sealed class CollectionCache
     internal bool TryRead(
         uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long generation = 0)
     {
-        if (key.Length + value.Length > EntryBytesMax)
+        if (!Takes(key, value))
             return false;
         var address = AddressOf(store, hash);
         using var held = Hold(address.Place);
@@ -128,7 +136,7 @@ public sealed class CollectionCache
     internal void Put(
         uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation = 0)
     {
-        if (key.Length + value.Length > EntryBytesMax)
+        if (!Takes(key, value))
         {
             Remove(store, hash, key);
             return;
@@ -136,10 +144,38 @@ public sealed class CollectionCache
 
         var address = AddressOf(store, hash);
         // Without the ring's lock this is a guess, which costs at most an early or late split.
-        if (_rings < _ringsMax && _places[address.Place].DeservesSplit(key.Length + value.Length))
-            Split(address.Place, key.Length + value.Length);
+        if (_places[address.Place].IsMissed)
+            TrySplit(address.Place, key.Length + value.Length);
         using var held = Hold(address.Place);
         held.Ring.Put(address, location, key, value, generation);
+    }
+
+    /// <summary>
+    /// Like <see cref="Put"/>, for a value that may never be read: it displaces no other copy. Returns the bytes by which the cache has
+    /// grown for it.
+    /// </summary>
+    internal int PutIfRoom(
+        uint store, in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long generation,
+        bool mayGrow)
+    {
+        if (!Takes(key, value))
+        {
+            Remove(store, hash, key);
+            return 0;
+        }
+
+        var address = AddressOf(store, hash);
+        using (var held = Hold(address.Place))
+        {
+            if (held.Ring.TryPutBesideOthers(address, location, key, value, generation))
+                return 0;
+        }
+
+        if (!mayGrow || !TrySplit(address.Place, key.Length + value.Length))
+            return 0;
+        using (var held = Hold(address.Place))
+            held.Ring.TryPutBesideOthers(address, location, key, value, generation);
+        return _ringBytes;
     }
 
     internal void Remove(uint store, in KeyHash hash, ReadOnlySpan<byte> key)
@@ -152,7 +188,7 @@ public sealed class CollectionCache
     /// <summary>A merge has copied the value unchanged.</summary>
     internal void Move(uint store, in KeyHash hash, ValueLocation from, ValueLocation to)
     {
-        if (from.Length > EntryBytesMax + KeyOperationFormat.HeaderBytes(from.HasExpiry))
+        if (from.Length > _entryBytesMax + KeyOperationFormat.HeaderBytes(from.HasExpiry))
             return;
         var address = AddressOf(store, hash);
         using var held = Hold(address.Place);
@@ -180,6 +216,9 @@ public sealed class CollectionCache
         }
     }
 
+    private bool Takes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        key.Length <= EntryBytesMax && key.Length + value.Length <= _entryBytesMax;
+
     /// <summary>The pages of different stores have the same hashes, so the store is mixed in.</summary>
     private CacheAddress AddressOf(uint store, in KeyHash hash)
     {
@@ -201,25 +240,27 @@ public sealed class CollectionCache
     }
 
     /// <summary>Does nothing while another thread resizes the cache, so that no reader waits for more than its own ring.</summary>
-    private void Split(int place, int copyBytes)
+    private bool TrySplit(int place, int copyBytes)
     {
-        if (!_resizing.TryEnter())
-            return;
+        if (_rings >= _ringsMax || !_places[place].NeedsSplit(copyBytes) || !_resizing.TryEnter())
+            return false;
         try
         {
             var ring = _places[place];
-            if (_rings >= _ringsMax || !ring.DeservesSplit(copyBytes))
-                return;
+            if (_rings >= _ringsMax || !ring.NeedsSplit(copyBytes))
+                return false;
             var upper = new CacheRing(_ringBytes, (ring.First + ring.End) / 2, ring.End);
             using var held = Hold(place);
             ring.SplitInto(upper);
             Publish(upper);
             _rings++;
+            return true;
         }
         catch (OutOfMemoryException)
         {
             // The cache works as well at its present size.
             _ringsMax = _rings;
+            return false;
         }
         finally
         {

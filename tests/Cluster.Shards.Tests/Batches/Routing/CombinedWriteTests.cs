@@ -66,7 +66,6 @@ public sealed class CombinedWriteTests : ShardTestKit
         shards.StartAll();
         var node = shards.Nodes[0];
         await node.Client().SetUntilAcknowledged(0, "first", "1");
-        // The cache takes no head of this size.
         string cold = new('k', 1000);
         await node.Client().Call(0, "sadd", cold, new string('m', 3500));
         for (int i = 0; i < 60; i++) await node.Client().SetUntilAcknowledged(0, "filler", new string('f', 8 << 10));

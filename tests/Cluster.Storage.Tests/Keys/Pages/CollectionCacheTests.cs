@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Reflection;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Tests.Keys.Merge;
@@ -90,7 +91,7 @@ public class CollectionCacheTests
     [Theory]
     [InlineData(false, 0, 0)]
     [InlineData(true, 190, 200)]
-    public void The_cache_grows_for_reads_that_miss_and_not_for_writes(bool reads, int oldCopiesMin, int oldCopiesMax)
+    public void The_cache_grows_for_reads_that_miss_and_not_for_writes_of_small_pages(bool reads, int oldCopiesMin, int oldCopiesMax)
     {
         var (cache, hasher, value) = (new CollectionCache(16 << 10, 256 << 10), new SipKeyHasher(7, 8), new byte[200]);
         var keys = Enumerable.Range(0, 400).Select(BitConverter.GetBytes).ToArray();
@@ -102,6 +103,43 @@ public class CollectionCacheTests
         }
 
         Assert.InRange(keys[..200].Count(IsCached), oldCopiesMin, oldCopiesMax);
+    }
+
+    [Theory, InlineData(false, 16 << 10), InlineData(true, 256 << 10)]
+    public void Written_strings_fill_the_room_that_they_may_take_and_displace_no_copy(bool mayGrow, int capacity)
+    {
+        var (cache, hasher, value) = (new CollectionCache(16 << 10, 256 << 10), new SipKeyHasher(7, 8), new byte[500]);
+        var keys = Enumerable.Range(0, 2000).Select(BitConverter.GetBytes).ToArray();
+        var grown = keys.Sum(key => cache.PutIfRoom(1, hasher.Hash(key), LocationOf(1, key, value), key, value, 0, mayGrow));
+
+        Assert.Equal((capacity, capacity - (16 << 10)), (cache.Capacity, grown));
+        foreach (var key in keys[..(capacity / 1000)])
+            Assert.True(cache.TryRead(1, hasher.Hash(key), LocationOf(1, key, value), key, value));
+    }
+
+    [Fact]
+    public void A_written_page_without_room_leaves_no_older_copy_that_passes_for_the_newest()
+    {
+        var (cache, hash, large) = (new CollectionCache(64 << 10, 64 << 10), new KeyHash(1, 2), new byte[7000]);
+        cache.Put(1, hash, LocationOf(1, Page, [1]), Page, [1], generation: 5);
+        for (byte other = 0; other < 10; other++)
+            cache.PutIfRoom(1, new KeyHash(9UL + other, 2), LocationOf(1, [other], large), [other], large, 5, mayGrow: true);
+        cache.PutIfRoom(1, hash, LocationOf(2, Page, large), Page, large, generation: 5, mayGrow: true);
+        Assert.False(cache.TryReadNewest(1, hash, Page, 5, new ArrayBufferWriter<byte>()));
+    }
+
+    [Theory, InlineData(16_000, true), InlineData(64 << 10, true), InlineData(70_000, false)]
+    public void A_large_value_has_a_whole_copy_up_to_the_size_of_a_string_without_pages(int bytes, bool isCached)
+    {
+        var (cache, value, read) = (new CollectionCache(2 << 20, 2 << 20), new byte[bytes], new byte[bytes]);
+        for (uint step = 0; step < 200; step++)
+        {
+            var key = BitConverter.GetBytes(step % 50);
+            new Random((int)step).NextBytes(value);
+            cache.Put(1, new KeyHash(step % 50, 2), LocationOf(step, key, value), key, value);
+            Assert.Equal(isCached, cache.TryRead(1, new KeyHash(step % 50, 2), LocationOf(step, key, value), key, read));
+            Assert.Equal(isCached, read.AsSpan().SequenceEqual(value));
+        }
     }
 
     [Fact]
@@ -175,6 +213,17 @@ public class CollectionCacheTests
         store.ReadWholeFromDisk(location, "key"u8, value);
         harness.Files.Halt();
         Assert.Equal(ValueReadOutcome.Copied, store.ReadWholeFromMemory(hash, location, "key"u8, value = new byte[3]));
+        Assert.Equal("one"u8, value);
+    }
+
+    [Fact]
+    public void A_string_that_was_just_written_is_in_the_cache()
+    {
+        using var harness = new StoreHarness(1);
+        var (store, value) = (harness.Store, new byte[3]);
+        store.AppendPut(harness.Term, harness.Now, session: default, "key"u8, "one"u8);
+        var state = (KeyState)typeof(ShardStore).GetField("_state", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(store)!;
+        Assert.True(state.Cache!.TryRead(state.NumberInCache, store.HashOf("key"u8), store.Find("key"u8).Location, "key"u8, value));
         Assert.Equal("one"u8, value);
     }
 
@@ -307,7 +356,6 @@ public class CollectionCacheTests
         Assert.Equal("one"u8, Read(harness));
     }
 
-    /// <summary>Only a list of operations passes the cache.</summary>
     private static void ChangeOrRead(StoreHarness harness, Random random, byte[] page)
     {
         var (store, term, now) = (harness.Store, harness.Term, harness.Now);

@@ -12,11 +12,12 @@ public sealed class EarlyElectionTests
     /// <summary>A share needs this many seeds at any scale.</summary>
     private const int Seeds = 30;
 
+    /// <summary>A lease adds the voters' promise.</summary>
     [Theory, Trait("Tier", "2")]
     [InlineData(3, ReadMode.Quorum, 27)]
     [InlineData(5, ReadMode.Quorum, 20)]
     [InlineData(3, ReadMode.Lease, 27)]
-    public void A_killed_leader_is_mostly_replaced_within_100_ms_after_its_promises_end(int replicas, ReadMode reads, int min)
+    public void A_killed_leader_is_mostly_replaced_within_100_ms_unless_it_has_a_lease(int replicas, ReadMode reads, int min)
     {
         int replaced = 0;
         long micros = 100_000 + (reads == ReadMode.Lease ? ReplicaSettings.PromiseMicros : 0);

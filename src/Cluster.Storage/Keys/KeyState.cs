@@ -92,7 +92,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
 
-    /// <summary>Follows the put in the overlay. The next command on a collection needs its head and small pages, so those make room.</summary>
+    /// <summary>Follows the put in the overlay. Heads and small pages are soon read again, so only they displace others.</summary>
     public void CachePut(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (hash.IsPage)

@@ -55,7 +55,7 @@ internal sealed class ReadChecker(
     {
         bool isEndorsed = batch is { Owner: ForwardOrigin, Progress.ConfirmedBy.IsNone: false };
         if (isEndorsed && !_forwarded[batch].IsMajority)
-            world.Fail($"{replica}: serves a read on the endorsement of {_forwarded[batch].Source}, which makes no majority in term {term}");
+            world.Fail($"{replica}: serves a read on the endorsement of {_forwarded[batch].Source}, which is no majority in term {term}");
         if (shard.Checker.Committed.Last.Term < term)
             world.Fail($"{replica}: serves a read before a record of term {term} is committed");
         world.Coverage.EndorsedReads += isEndorsed ? 1 : 0;

@@ -34,7 +34,7 @@ public sealed class ReadTests(ITestOutputHelper output)
             Assert.Equal(isStale, new ReadCases(script).AfterFreeze(OperationKind.Get).Result == 0));
 
     [Fact]
-    public void Reads_at_the_leader_go_on_at_once_when_the_voter_that_it_asks_falls_silent() => Script.Run(ReadCases.Quorum, static script =>
+    public void A_read_asks_the_other_voter_soon_when_the_one_that_it_asked_is_silent() => Script.Run(ReadCases.Quorum, static script =>
     {
         var (world, leader) = (script.World, script.Leader.Node);
         var key = world.Clients.NewKey(0, KeyWorkload.Register);

@@ -9,7 +9,7 @@ internal sealed record Options
 {
     public const string Usage = """
         bench/run [options]
-          --only PARTS       some of one,large,types,three,shards,moves,failover; the default is all but types and moves
+          --only PARTS       some of one,large,types,three,clients,shards,moves,failover; the default is all but types and moves
           --rows PATTERN     only the work whose name matches this regular expression
           --before PROGRAM   also measure this other build of Cluster.Node
           --program PROGRAM  measure this build instead of the checkout's
@@ -28,7 +28,7 @@ internal sealed record Options
                              It reads CLUSTER_USER, CLUSTER_PASSWORD, CLUSTER_TLS_NAME and SSL_CERT_FILE. Parts: three,large
         """;
 
-    private static readonly string[] DefaultParts = ["one", "large", "three", "shards", "failover"];
+    private static readonly string[] DefaultParts = ["one", "large", "three", "clients", "shards", "failover"];
     private static readonly string[] RemoteParts = ["three", "large"];
 
     public string[]? Only { get; init; }

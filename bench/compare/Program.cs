@@ -18,7 +18,8 @@ catch (ArgumentException error)
 }
 
 var session = new Session(options);
-foreach (string peer in options.At is [] ? (string[])[Launcher.ValkeyProgram, Launcher.GarnetProgram, Launcher.EtcdProgram] : [])
+string[] peers = [Launcher.ValkeyProgram, Launcher.GarnetProgram, Launcher.EtcdProgram, Launcher.KvrocksProgram];
+foreach (string peer in options.At is [] ? peers : [])
     if (Workplace.Find(peer) is null) session.Say($"{peer} is not on the PATH, so its figures will be missing: see bench/README.md");
 
 using var place = new Workplace(options.Port);
@@ -33,6 +34,8 @@ try
         new OneNodeParts(session, launcher, results).Run();
         place.Clear();
         new ThreeNodeParts(session, launcher, results).Run();
+        place.Clear();
+        new ClientsPart(session, launcher, results).Run();
         place.Clear();
         MovesPart.Run(session, launcher, results);
         place.Clear();

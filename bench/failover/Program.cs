@@ -7,18 +7,21 @@ double minutes = 0;
 bool large = false, spin = false;
 string? file = null;
 string[]? only = null;
+string reads = "quorum";
 for (int i = 0; i < args.Length; i++)
 {
     if (args[i] == "--runs" && i + 1 < args.Length) runs = int.Parse(args[++i], CultureInfo.InvariantCulture);
     else if (args[i] == "--only" && i + 1 < args.Length) only = args[++i].Split(',');
     else if (args[i] == "--ledger" && i + 1 < args.Length) file = args[++i];
     else if (args[i] == "--load" && i + 1 < args.Length) minutes = double.Parse(args[++i], CultureInfo.InvariantCulture);
+    else if (args[i] == "--reads" && i + 1 < args.Length) reads = args[++i];
     else if (args[i] == "--large") large = true;
     else if (args[i] == "--spin") spin = true;
     else
     {
         Console.Error.WriteLine($"failover [--runs N] [--only {string.Join(',', FaultRow.All.Select(row => row.Name))}] [--ledger FILE]");
         Console.Error.WriteLine("failover --load MINUTES [--large] [--spin]");
+        Console.Error.WriteLine("Both take --reads quorum|lease.");
         return 2;
     }
 }
@@ -35,8 +38,8 @@ if ((Network.WhyNot() ?? SmallDisk.WhyNot()) is { } reason)
     return 2;
 }
 
-using var cluster = new FaultyCluster(3);
-Console.WriteLine($"shipped configuration, three nodes; {Environment.ProcessorCount} cores, load {Trial.LoadAverage()} at the start");
+using var cluster = new FaultyCluster(3, $"cluster.reads={reads}");
+Console.WriteLine($"three nodes, reads = {reads}; {Environment.ProcessorCount} cores, load {Trial.LoadAverage()} at the start");
 await cluster.StartAsync();
 if (minutes > 0) return await new FullLoad(cluster, large, spin).RunAsync(TimeSpan.FromMinutes(minutes)) ? 0 : 1;
 

@@ -27,7 +27,7 @@ public class PageTests
 
     [Theory]
     [InlineData("--rounds 9", true)]
-    [InlineData("--only one,large,types,three,shards,failover", true)]
+    [InlineData("--only one,large,types,three,clients,shards,failover", true)]
     [InlineData("--only one,three", false)]
     [InlineData("--rows SET", false)]
     [InlineData("--at 127.0.0.1:1", false)]

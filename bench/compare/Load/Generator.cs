@@ -10,6 +10,12 @@ internal static class Generator
     public static Sample Run(
         Target target, Work work, TimeSpan duration, int threads = 1, Func<TimeSpan>? serverTime = null, Action? during = null)
     {
+        if (work.Library is { } library)
+        {
+            var before = serverTime?.Invoke();
+            return library(target.Addresses[0], work, duration) with { ServerTime = serverTime?.Invoke() - before ?? TimeSpan.Zero };
+        }
+
         var routes = work.IsFill ? [(target.Addresses[0], [])] : Routes(target, work);
         threads = work.IsFill ? 1 : Math.Min(threads, work.Clients);
         var clients = new List<(Client Client, int[] Keys)>();

@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Cluster.Bench.Compare.Load;
 
 /// <summary>The reply that counts as a success.</summary>
@@ -39,9 +41,12 @@ internal sealed record Work(string Name, string Command, Expected Expected)
     /// <summary>Every key is sent once, however long that takes.</summary>
     public bool IsFill { get; init; }
 
+    /// <summary>Sends the work to that address for that long, in place of <see cref="Command"/>.</summary>
+    public Func<DnsEndPoint, Work, TimeSpan, Sample>? Library { get; init; }
+
     public Work Pipelined() => this with { Name = $"{Name} ×16", Pipeline = 16 };
 
-    public Work From(int clients) => this with { Name = $"{Name}, {clients} clients", Clients = clients };
+    public Work From(int clients) => this with { Name = $"{Name}, {clients} client{(clients == 1 ? "" : "s")}", Clients = clients };
 
     public Work At(int perSecond) => this with { Name = $"{Name} at {perSecond:N0}/s", PerSecond = perSecond };
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Cluster.Bench.Compare.Load;
 using Cluster.Bench.Compare.Servers;
 
@@ -18,7 +19,16 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>Replaces the server's <see cref="Target.Wait"/>.</summary>
     public string[]? Wait { get; init; }
 
-    public Target Target => Server!.Target with { Routing = Routing, Wait = Wait ?? Server.Target.Wait };
+    /// <summary>Replaces the server's addresses.</summary>
+    public DnsEndPoint? Address { get; init; }
+
+    /// <summary>What its replies promise, for a table whose lines differ in that.</summary>
+    public string Consistency { get; init; } = "";
+
+    public Target Target => Server!.Target with
+    {
+        Routing = Routing, Wait = Wait ?? Server.Target.Wait, Addresses = Address is null ? Server.Target.Addresses : [Address],
+    };
 
     public bool Takes(Work work) => Only?.Contains(work) != false;
 }

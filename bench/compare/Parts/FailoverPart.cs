@@ -21,17 +21,20 @@ internal static class FailoverPart
         }
 
         results.Failover = [];
-        Measure(Names.Cluster, options.Program);
-        if (options.Before is { } before) Measure(Names.Before(Names.Cluster), before);
+        foreach (var (name, reads) in ((string, string)[])[(Names.Cluster, "quorum"), (Names.Leased(Names.Cluster), "lease")])
+        {
+            Measure(name, options.Program, reads);
+            if (options.Before is { } before) Measure(Names.Before(name), before, reads);
+        }
 
-        void Measure(string name, string program) => session.Try($"the failover of {name}", null, () =>
+        void Measure(string name, string program, string reads) => session.Try($"the failover of {name}", null, () =>
         {
             string folder = place.NewFolder(), ledger = Path.Combine(folder, "ledger");
             var process = place.Start(folder, "unshare",
             [
                 "--net", "sh", "-c", Isolated, new FileInfo("/proc/self/ns/net").LinkTarget!,
                 Path.GetFullPath("artifacts/bin/failover/release/failover"), "--only", "kill-9", "--runs", $"{options.Kills}",
-                "--ledger", ledger,
+                "--ledger", ledger, "--reads", reads,
             ], ("CLUSTER_PROGRAM", program));
             process.WaitForExit();
             if (process.ExitCode != 0) throw new IOException(Workplace.LogEnd(folder));

@@ -4,12 +4,14 @@ namespace Cluster.Bench.Compare.Parts;
 internal static class Names
 {
     public const string Cluster = "Cluster", Valkey = "Valkey", Garnet = "Garnet", Etcd = "etcd", ValkeyWait = "Valkey, WAIT 1";
-    public const string ValkeyWaitAof = "Valkey, WAITAOF 1 1", Baseline = "baseline";
+    public const string ValkeyWaitAof = "Valkey, WAITAOF 1 1", Baseline = "baseline", Kvrocks = "Kvrocks";
     public const string OneShard = "1 shard, at its leader", OneShardForwarded = "1 shard, at a follower";
     public const string ThreeShards = "3 shards", ManyShards = "32 shards";
 
     /// <summary>The same line for the build of --before.</summary>
     public static string Before(string name) => $"{name}, before";
+
+    public static string Leased(string name) => $"{name}, lease";
 
     public static string Tls(string name) => $"{name}, TLS";
 }

@@ -18,9 +18,11 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
             .. _options.Before is { } before ? (Contender[])[Node(Names.Before(Names.Cluster), before)] : [],
             new(Names.Valkey, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey())),
         ];
-        if (_options.Has("one")) Small(plain);
-        if (_options.Has("large")) LargePart.RunOther(session, plain, results);
-        if (_options.Has("large")) LargePart.Run(session, plain, results);
+        Contender[] withKvrocks = [.. plain, new(Names.Kvrocks, session.Start(Launcher.KvrocksProgram, launcher.Kvrocks))];
+        if (_options.Has("one")) Small(withKvrocks);
+        if (_options.Has("large")) LargePart.RunOther(session, withKvrocks, results);
+        if (_options.Has("large")) LargePart.Run(session, withKvrocks, results);
+        withKvrocks[^1].Server?.Stop();
         if (_options.Has("types")) TypesPart.Run(session, plain, results);
     }
 
@@ -37,8 +39,7 @@ internal sealed class OneNodeParts(Session session, Launcher launcher, Results r
             new(Names.Tls(Names.Valkey), session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(usesTls: true))),
             new(Names.Tls(Names.Garnet), session.Start(Launcher.GarnetProgram, () => launcher.Garnet(usesTls: true))),
         ];
-        Work[] few = [Work.Set, Work.Get.Pipelined()];
-        Contender[] all = [.. plain, garnet, baseline, .. secure.Select(contender => contender with { Only = few })];
+        Contender[] all = [.. plain, garnet, baseline, .. secure];
         session.Fill(all, Work.Set);
         results.One = session.Rounds(all, works, counts: true);
         foreach (var contender in all.Except(plain)) contender.Server?.Stop();

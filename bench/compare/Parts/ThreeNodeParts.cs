@@ -59,16 +59,13 @@ internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results
         Contender[] ours =
         [
             .. builds.Select(build => new Contender(build.Name(Names.Cluster), build.Three) { Routing = Routing.Leaders }),
-            new(Names.Tls(Names.Cluster), Nodes(_options.Program, 3, usesTls: true)) { Routing = Routing.Leaders, Only = [Set64, Get64] },
+            new(Names.Tls(Names.Cluster), Nodes(_options.Program, 3, usesTls: true)) { Routing = Routing.Leaders },
         ];
-        Contender valkey = new(Names.ValkeyWait, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)))
-        {
-            Only = [Work.Set, Set64, Work.Set.Pipelined(), _fixed],
-        };
+        Contender valkey = new(Names.ValkeyWait, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)));
         Contender[] all =
         [
             .. ours, valkey, valkey with { Name = Names.ValkeyWaitAof, Wait = ["WAITAOF", "1", "1", "0"] },
-            new(Names.Etcd, session.Start(Launcher.EtcdProgram, launcher.Etcd)) { Only = [Set64, Get64, _fixed] },
+            new(Names.Etcd, session.Start(Launcher.EtcdProgram, launcher.Etcd)) { Only = [Work.Set, Set64, Get64, _fixed] },
             new(Names.Baseline, session.Start(Baseline.Program, () => launcher.Baseline(followers: 2))),
         ];
         session.Fill(all, Work.Set);

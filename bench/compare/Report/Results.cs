@@ -1,4 +1,5 @@
 using Cluster.Bench.Compare.Load;
+using Cluster.Bench.Compare.Parts;
 
 namespace Cluster.Bench.Compare.Report;
 
@@ -16,6 +17,8 @@ internal sealed class Results
     public Figures? Types { get; set; }
 
     public Figures? Three { get; set; }
+
+    public (Figures Figures, Contender[] Lines)? Clients { get; set; }
 
     public Figures? Shards { get; set; }
 

@@ -19,8 +19,15 @@ internal static class Tables
         if (results.Lasting is { } lasting) yield return ("lasting", Lasting(lasting));
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));
+        if (results.Clients is var (clients, lines))
+        {
+            yield return ("clients", Clients(clients, lines));
+            yield return ("clients-against-valkey", AgainstValkey(clients));
+        }
+
         if (results.Shards is { } shards) yield return ("shards", Shards(shards));
-        (string, Figures?)[] counts = [("one", results.One), ("three", results.Three), ("shards", results.Shards)];
+        (string, Figures?)[] counts =
+            [("one", results.One), ("three", results.Three), ("clients", results.Clients?.Figures), ("shards", results.Shards)];
         foreach (var (name, counted) in counts)
             if (counted is { Counts.Count: > 0 }) yield return ($"counts-{name}", Counts(counted));
         if (results.Moves is { } moves) yield return ("moves", Moves(moves, moves.Works.Single()));
@@ -79,6 +86,16 @@ internal static class Tables
                 .. figures.Works.Select(work => work.PerSecond > 0 ? None : Ratio(figures.Ratio(Names.Cluster, baseline, work))),
             ]),
         ]);
+
+    private static string Clients(Figures figures, Contender[] lines) => Table(
+        ["server", .. figures.Works.Select(work => work.Name)],
+        lines.Select(line => (string[])[line.Name, .. figures.Works.Select(work => Cell(figures, line.Name, work))]))
+        + "\n\n" + Table(["server", "reads; writes"], lines.Select(line => (string[])[line.Name, line.Consistency]));
+
+    private static string AgainstValkey(Figures figures) => Table(
+        ["server", .. figures.Works.Select(work => work.Name)],
+        figures.Servers.Where(server => server != Names.Valkey).Select(server =>
+            (string[])[server, .. figures.Works.Select(work => Ratio(figures.Ratio(server, Names.Valkey, work)))]));
 
     private static string Counts(Figures figures) => Table(
         ["work", "server", .. Counter.Names],

@@ -12,20 +12,20 @@ namespace Cluster.Bench.Compare.Servers;
 /// </summary>
 internal sealed class Launcher(Workplace place)
 {
-    public const string ValkeyProgram = "valkey-server", GarnetProgram = "garnet-server", EtcdProgram = "etcd";
+    public const string ValkeyProgram = "valkey-server", GarnetProgram = "garnet-server", EtcdProgram = "etcd", KvrocksProgram = "kvrocks";
 
     private const string Host = "127.0.0.1";
 
     /// <summary>The versions of the other servers that were started.</summary>
     public SortedSet<string> Versions { get; } = [];
 
-    public Server Nodes(string program, int count, int? shards = null, bool usesTls = false)
+    public Server Nodes(string program, int count, int? shards = null, bool usesTls = false, string[]? settings = null)
     {
         string folder = place.NewFolder();
         var certificate = usesTls ? new Certificate(folder) : null;
         int[] resp = Ports(count), http = Ports(count), remoting = Ports(count);
         var seeds = remoting.Select(port => $"\"akka{(usesTls ? ".ssl" : "")}.tcp://cluster@{Host}:{port}\"");
-        List<string> shared = [];
+        List<string> shared = [.. settings ?? []];
         if (count > 1) shared.AddRange($"cluster.bootstrap-expect={count}", $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]");
         if (shards is not null) shared.Add($"cluster.shards={shards}");
         if (usesTls) shared.AddRange("cluster.tls.certificate=node.pem", "cluster.resp.tls=on");
@@ -83,6 +83,7 @@ internal sealed class Launcher(Workplace place)
         var server = new Server(target, processes)
         {
             Compaction = (() => double.Parse(Info("persistence", "aof_rewrites"), CultureInfo.InvariantCulture), "× rewritten"),
+            Replica = Addresses(ports[1..]).FirstOrDefault(),
         };
         Ready(server, folder, processes);
         Versions.Add($"Valkey {Info("server", "valkey_version")}");
@@ -110,6 +111,19 @@ internal sealed class Launcher(Workplace place)
         var target = new Target(Addresses([port])) { Tls = certificate?.Client };
         var server = Ready(new Server(target, [process]) { IsCold = true }, folder, [process]);
         Versions.Add($"Garnet {Resp.Info(target, target.Addresses[0], "server", "garnet_version")}");
+        return server;
+    }
+
+    /// <summary>It keeps its values on disk, in RocksDB.</summary>
+    public Server Kvrocks()
+    {
+        string folder = place.NewFolder();
+        int port = Ports(1)[0];
+        var process = place.Start(
+            folder, KvrocksProgram, ["--bind", Host, "--port", $"{port}", "--dir", folder, "--rocksdb.write_options.sync", "yes"]);
+        var target = new Target(Addresses([port]));
+        var server = Ready(new Server(target, [process]), folder, [process]);
+        Versions.Add($"Kvrocks {Resp.Info(target, target.Addresses[0], "server", "kvrocks_version")}");
         return server;
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 using Cluster.Bench.Compare.Load;
 
 namespace Cluster.Bench.Compare.Servers;
@@ -17,6 +18,9 @@ internal sealed class Server(Target target, Process[] processes)
 
     /// <summary>What it has done so far to reclaim the space of overwritten values, and the unit of that number.</summary>
     public (Func<double> Read, string Unit)? Compaction { get; init; }
+
+    /// <summary>One that serves reads, and that <see cref="Target"/> leaves out.</summary>
+    public DnsEndPoint? Replica { get; init; }
 
     /// <summary>Those of Cluster's nodes.</summary>
     public int[] HttpPorts { get; init; } = [];

@@ -51,7 +51,8 @@ public sealed partial class Bucket
     {
         if (query is not (null or { Filter.ElementCount: 0, Offset: 0, Limit: null, Hint: null }))
             return Explain(query with { Sort = null }, cancellation).Returned;
-        return ReadCatalog().Counters.Documents;
+        using var snapshot = _pager.OpenSnapshot();
+        return CatalogOf(snapshot).Select(snapshot, query?.Collection).Counters.Documents;
     }
 
     /// <summary>The different values of a field in the matches, in ascending order. An array counts as its elements.</summary>
@@ -73,18 +74,20 @@ public sealed partial class Bucket
 
     /// <summary>The changes after a cursor. Throws <see cref="BucketError.ChangeGap"/> if the retained ones do not continue it.</summary>
     /// <param name="after">Null begins with the oldest retained change.</param>
-    public IReadOnlyList<BucketChange> ReadChanges(ChangeCursor? after = null, int limit = 1000)
+    public IReadOnlyList<BucketChange> ReadChanges(ChangeCursor? after = null, int limit = 1000) => ReadChanges(null, after, limit);
+
+    internal IReadOnlyList<BucketChange> ReadChanges(string? collection, ChangeCursor? after, int limit = 1000)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after?.Sequence ?? 0, nameof(after));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         using var snapshot = _pager.OpenSnapshot();
-        var counters = CatalogOf(snapshot).Counters;
+        var counters = CatalogOf(snapshot).Select(snapshot, collection).Counters;
         return ChangeLog.Read(snapshot, counters, after ?? counters.TrimmedChange, limit);
     }
 
     /// <summary>Streams the changes after a cursor, by default those after this call. Ends when the bucket is disposed.</summary>
     public IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(after ?? Status.ChangeCursor, cancellation);
+        FollowAsync(null, after ?? Status.ChangeCursor, cancellation);
 
     internal static List<byte[]> ReadSome(IEnumerator<byte[]> matches)
     {
@@ -100,24 +103,25 @@ public sealed partial class Bucket
         while (cursor.MoveNext()) yield return Types.Decode<T>(cursor.CopyDocument());
     }
 
-    private async IAsyncEnumerable<BucketChange> FollowAsync(ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
+    internal async IAsyncEnumerable<BucketChange> FollowAsync(
+        string? collection, ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
             var committed = Volatile.Read(ref _nextCommit).Task;
-            if (ReadChangesUnlessDisposed(after) is not { } changes) yield break;
+            if (ReadChangesUnlessDisposed(collection, after) is not { } changes) yield break;
             foreach (var change in changes) yield return change;
             if (changes is [.., var last]) after = last.Cursor;
             else await committed.WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    private IReadOnlyList<BucketChange>? ReadChangesUnlessDisposed(ChangeCursor after)
+    private IReadOnlyList<BucketChange>? ReadChangesUnlessDisposed(string? collection, ChangeCursor after)
     {
         try
         {
-            return Volatile.Read(ref _isDisposed) == 0 ? ReadChanges(after) : null;
+            return Volatile.Read(ref _isDisposed) == 0 ? ReadChanges(collection, after) : null;
         }
         catch (ObjectDisposedException)
         {

@@ -75,7 +75,7 @@ public sealed partial class Bucket
         catalog.Write(pages.Meta);
         pages.Prepare();
         _options.CommitLog?.Invoke(_source.ReadPrepared(pages, BatchBytes));
-        long writes = Math.Max(1, catalog.Counters.LastChange - _changeAtBegin);
+        long writes = Math.Max(1, catalog.Writes - _changeAtBegin);
         bool isDue = Interlocked.Add(ref _writesSinceSync, writes) >= _options.SyncThreshold;
         pages.Commit(sync: _options.Durability == Durability.All || (isDue && _options.Durability == Durability.Periodic));
         _catalog = _expiry.Notice(catalog);
@@ -107,7 +107,7 @@ public sealed partial class Bucket
                 throw new BucketException(BucketError.ReadOnly, $"{Path} is a replica; write to its primary, or promote it");
             var pages = _pager.Begin();
             var catalog = CatalogOf(pages, pages.Before);
-            _changeAtBegin = catalog.Counters.LastChange;
+            _changeAtBegin = catalog.Writes;
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
             if (_options.CommitLog is null)
                 writer.Mapping = (Types.Mapping.IsStrict ? Types.Mapping : Typed.Mapping.Of(catalog, _options)).Mark;

@@ -34,19 +34,7 @@ public sealed partial class Bucket : IDisposable
 
     public string Path => _pager.Path;
 
-    public BucketStatus Status
-    {
-        get
-        {
-            using var snapshot = _pager.OpenSnapshot();
-            var (sequence, counters, indexes) = CatalogOf(snapshot);
-            return new BucketStatus(
-                counters.Documents, [.. indexes.Select(index => index.Describe())],
-                sequence, counters.TrimmedChange + 1, counters.LastChange,
-                ChangeLog.CursorOf(snapshot, counters, counters.LastChange), snapshot.PageCount,
-                snapshot.PageCount == 0 ? 0 : new MetaPage(snapshot.Read(0)).FreeCount, _pager.WalBytes, snapshot.State.IsReplica);
-        }
-    }
+    public BucketStatus Status => StatusOf(collection: null);
 
     /// <summary>Why the last attempt to delete expired documents failed, or null. It is repeated every second.</summary>
     public Exception? ExpiryFailure => _expiry.Failure;
@@ -151,6 +139,12 @@ public sealed partial class Bucket : IDisposable
             NotifyWatchers();
             sender?.SendAsync().GetAwaiter().GetResult();
         }
+    }
+
+    internal BucketStatus StatusOf(string? collection)
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        return BucketStatus.Of(snapshot, CatalogOf(snapshot), collection, _pager.WalBytes);
     }
 
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);

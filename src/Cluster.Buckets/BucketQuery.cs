@@ -38,6 +38,9 @@ public sealed record BucketQuery
     /// <summary>Takes the place of the filter's id if no document has that.</summary>
     internal BsonValue? OtherId { get; private init; }
 
+    /// <summary>The collection that a read means. A write gets its collection from its transaction.</summary>
+    internal string? Collection { get; init; }
+
     /// <summary>The type for which Where has made this query.</summary>
     internal ClassMap? Class { get; init; }
 

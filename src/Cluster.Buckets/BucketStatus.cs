@@ -15,4 +15,24 @@ public sealed record BucketIndex(string Fields, bool Unique, bool Sparse)
 /// <param name="ChangeCursor">The cursor of the last change.</param>
 public sealed record BucketStatus(
     long Documents, IReadOnlyList<BucketIndex> Indexes, long Sequence, long FirstChange, long LastChange, ChangeCursor ChangeCursor,
-    int Pages, int FreePages, long WalBytes, bool IsReplica);
+    int Pages, int FreePages, long WalBytes, bool IsReplica)
+{
+    /// <summary>The names of the collections. Null for a bucket that has documents of its own.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Collections { get; init; }
+
+    /// <param name="collection">The one whose documents, indexes and changes are meant; null for the bucket's own.</param>
+    internal static BucketStatus Of(PageSnapshot pages, Catalog catalog, string? collection, long walBytes)
+    {
+        var (_, counters, indexes) = collection is null ? catalog : catalog.Select(pages, collection);
+        return new BucketStatus(
+            counters.Documents, [.. indexes.Select(index => index.Describe())], catalog.Sequence, counters.TrimmedChange + 1,
+            counters.LastChange, ChangeLog.CursorOf(pages, counters, counters.LastChange), pages.PageCount,
+            pages.PageCount == 0 ? 0 : new MetaPage(pages.Read(0)).FreeCount, walBytes, pages.State.IsReplica)
+        {
+            Collections = catalog.Collections.IsPublished
+                ? [.. catalog.Collections.All(pages).Select(own => own.Name!).Where(name => !CollectionList.IsStaged(name))]
+                : null,
+        };
+    }
+}

@@ -153,6 +153,10 @@ public sealed class BucketTransaction : IDisposable
         }
     }
 
+    /// <summary>Runs a write with a transaction that sees only one collection.</summary>
+    internal T In<T>(string collection, Func<BucketTransaction, T> write) => Write(own =>
+        new CollectionWriter(_pages, own).Write(collection, writer => write(new(_bucket, _pages, writer) { IsPart = true })));
+
     internal Task<BsonDocument?> FindFirst(BucketQuery query) => Task.FromResult(Find(query with { Limit = 1 }).SingleOrDefault());
 
     internal void Commit(bool evenIfEmpty)

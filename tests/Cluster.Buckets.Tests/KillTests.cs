@@ -40,7 +40,7 @@ public class KillTests : BucketTest
     }
 
     /// <summary>The writer. It prints the number of each transaction after the commit.</summary>
-    private static void Main(string[] paths)
+    internal static void Write(string[] paths)
     {
         using Bucket primary = Bucket.Open(paths[0], Tiny with { SyncThreshold = 4 }), replica = Bucket.Open(paths[1], Tiny);
         primary.SetReplicationCallback(batch => Apply(replica, batch), new() { MaxBatchBytes = 50_000 });

@@ -22,6 +22,15 @@ internal readonly record struct ExactNumber(BigInteger Coefficient, int Exponent
             ? (int)Math.Clamp(number, -int.MaxValue, int.MaxValue)
             : null;
 
+    /// <summary>A number's whole part. One that equals no 64-bit integer may count as 0.</summary>
+    public static long Floor(BsonValue number)
+    {
+        if (number is BsonInt32 or BsonInt64) return number.ToInt64();
+        bool fits = decimal.TryParse(number.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value)
+            && Math.Abs(value) <= long.MaxValue;
+        return fits ? (long)value : 0;
+    }
+
     /// <summary>A fraction stands for its shortest text, so that 0.1 in a JSON filter equals the decimal 0.1.</summary>
     public static ExactNumber Of(double number) => double.IsInteger(number) && Math.Abs(number) <= WholeDoubleMax
         ? new(new BigInteger(number), 0)

@@ -66,6 +66,12 @@ internal static class JsonInput
         _ => null,
     };
 
+    /// <summary>Whether an object with that field may be read as a single value.</summary>
+    public static bool IsWrapper(string name) => IsExtendedJson(name) || name is "$guid" or "$minValue" or "$maxValue";
+
+    private static bool IsExtendedJson(string name) => name is "$oid" or "$date" or "$numberInt" or "$numberLong" or "$numberDouble"
+        or "$numberDecimal" or "$binary" or "$uuid" or "$timestamp" or "$regularExpression" or "$code" or "$minKey" or "$maxKey";
+
     private static bool HasWrapper(BsonValue value) => ((value as BsonDocument)?.Values ?? (value as BsonArray)?.Values) is { } parts
         ? parts.Any(HasWrapper)
         : WrappedForm(value) is not null;
@@ -92,9 +98,7 @@ internal static class JsonInput
         foreach (var property in element.EnumerateObject())
         {
             string name = property.Name;
-            if (document.ElementCount == 0 && name is "$oid" or "$date" or "$numberInt" or "$numberLong" or "$numberDouble"
-                or "$numberDecimal" or "$binary" or "$uuid" or "$timestamp" or "$regularExpression" or "$code" or "$minKey" or "$maxKey")
-                return Unwrap(element, name, property.Value);
+            if (document.ElementCount == 0 && IsExtendedJson(name)) return Unwrap(element, name, property.Value);
             try
             {
                 document.Add(name, Convert(property.Value, exact));

@@ -34,6 +34,9 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
     /// <summary>The key of a missing value has the bytes of null, and is known by its identity.</summary>
     public static bool IsMissing(byte[] key) => key == MissingAscending || key == MissingDescending;
 
+    /// <summary>True also for a missing value. No other key has one byte and either of these values.</summary>
+    public static bool IsNull(byte[] key) => key is [KeyBuffer.NullRank or byte.MaxValue - KeyBuffer.NullRank];
+
     /// <summary>Replaces the list's content by the field's keys, in the document's order. There is at least one.</summary>
     public void GetKeys(RawValue root, List<byte[]> keys, KeyVersion version = KeyVersion.Second)
     {

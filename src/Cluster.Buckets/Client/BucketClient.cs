@@ -68,7 +68,7 @@ public sealed class BucketClient : IBucket
         await ReadAsync<BucketStatus>("status", [], cancellation).ConfigureAwait(false) ?? NeverWritten;
 
     public IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default) =>
-        _channel.WatchAsync(after, cancellation);
+        _channel.WatchAsync(collection: null, after, cancellation);
 
     public Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default) =>
         WriteAsync("insert", write => write.Insert([document]), reply => reply["ids"][0], cancellation);

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
@@ -67,11 +68,13 @@ internal sealed class ClusterChannel : IBucketChannel
         return reply?.Current ?? throw new BucketException(BucketError.UnknownOutcome, "the reply is empty");
     }
 
-    public async IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<BucketChange> WatchAsync(
+        string? collection, ChangeCursor after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (true)
         {
             var arguments = new BsonDocument { ["after"] = after.ToString(), ["wait"] = (int)_options.AttemptTimeout.TotalSeconds / 2 };
+            if (collection is not null) arguments[CollectionCommands.Argument] = collection;
             using var reply = await SendAsync("changes", arguments, isWrite: false, cancellation).ConfigureAwait(false);
             if (reply is null && after.Sequence > 0) throw new BucketException(BucketError.ChangeGap, "the bucket was deleted");
             if (reply?.Current is null) await Task.Delay(PauseMax, cancellation).ConfigureAwait(false);

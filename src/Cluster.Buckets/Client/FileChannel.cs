@@ -30,8 +30,8 @@ internal sealed class FileChannel(Bucket bucket, bool ownsBucket) : IBucketChann
     public async Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation) => RawBson.Decode(
         await _writes.RunAsync(new BucketWrite(BucketCommands.ParseWrite(command, arguments), null, cancellation)).ConfigureAwait(false));
 
-    public IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation) =>
-        bucket.WatchAsync(after, cancellation);
+    public IAsyncEnumerable<BucketChange> WatchAsync(string? collection, ChangeCursor after, CancellationToken cancellation) =>
+        bucket.FollowAsync(collection, after, cancellation);
 
     public void Dispose()
     {

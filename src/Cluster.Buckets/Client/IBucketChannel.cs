@@ -15,5 +15,5 @@ internal interface IBucketChannel : IDisposable
 
     Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation);
 
-    IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation);
+    IAsyncEnumerable<BucketChange> WatchAsync(string? collection, ChangeCursor after, CancellationToken cancellation);
 }

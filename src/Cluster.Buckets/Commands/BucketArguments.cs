@@ -31,8 +31,17 @@ internal sealed class BucketArguments(BsonDocument values)
         ? ChangeCursor.TryParse(value.ToString()!) ?? throw Needs(name, "the cursor or the sequence of a change")
         : null;
 
+    /// <summary>Null if the command means the bucket's own documents.</summary>
+    public string? Collection() => Optional(CollectionCommands.Argument) switch
+    {
+        null => null,
+        BsonString { Value: var name } when CollectionList.IsName(name) || CollectionList.IsStaged(name) => name,
+        _ => throw Needs(CollectionCommands.Argument, $"a name of {CollectionList.NameRule}"),
+    };
+
     public BucketQuery Query(bool needsFilter) => Selection(needsFilter) with
     {
+        Collection = Collection(),
         Sort = Fields("sort") is { } sort ? string.Join(',', sort) : null,
         Offset = Number("offset") ?? 0,
         Limit = Number("limit"),

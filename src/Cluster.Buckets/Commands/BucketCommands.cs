@@ -18,7 +18,8 @@ internal static class BucketCommands
     /// <summary>Replies do not depend on the options for the application's types.</summary>
     public static readonly TypedDocuments Replies = new(null, () => new(BucketMapping.Version2, IsNative: false));
 
-    private const string StepNames = "insert replace update delete find-and-modify index drop-index set-expiry delete-expired";
+    private const string StepNames =
+        "insert replace update delete find-and-modify index drop-index set-expiry delete-expired drop-collection";
     private const int ChangesMax = 10_000;
     private const int ReturnedBytesMax = 2 * RawBson.SizeMax;
 
@@ -48,7 +49,9 @@ internal static class BucketCommands
         {
             case "find":
                 var compiled = new CompiledQuery(arguments.Query(needsFilter: false));
-                return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);
+                if (!arguments.Flag("versions")) return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);
+                if (compiled.Projection is not null) throw BucketException.Invalid("\"versions\" needs whole documents");
+                return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation).Select(DocumentVersion.Attach);
             case "count" or "explain":
                 var query = arguments.Query(needsFilter: false);
                 return Reply((bucket, cancellation) =>
@@ -60,8 +63,12 @@ internal static class BucketCommands
             case "changes":
                 var after = arguments.Cursor("after");
                 int limit = (int)Math.Clamp(arguments.Number("limit") ?? 1000, 1, ChangesMax);
-                return (bucket, _) => bucket.ReadChanges(after, limit).Select(Describe);
-            case "status" or "verify" or "vacuum":
+                string? watched = arguments.Collection();
+                return (bucket, _) => bucket.ReadChanges(watched, after, limit).Select(Describe);
+            case "status":
+                string? described = arguments.Collection();
+                return Reply((bucket, _) => bucket.StatusOf(described));
+            case "verify" or "vacuum":
                 return Reply((bucket, cancellation) =>
                 {
                     if (name == "verify") bucket.Verify(cancellation);
@@ -132,19 +139,31 @@ internal static class BucketCommands
 
     private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BucketArguments arguments)
     {
+        if (name == CollectionCommands.EndConversion) return CollectionCommands.ParseEndConversion(arguments);
+        if (arguments.Collection() is not { } collection) return ParseOnDocuments(name, arguments);
+        var write = CollectionCommands.Parse(name) ?? ParseOnDocuments(name, arguments);
+        return transaction => transaction.In(collection, write);
+    }
+
+    private static Func<BucketTransaction, BsonDocument> ParseOnDocuments(string name, BucketArguments arguments)
+    {
         switch (name)
         {
             case "insert":
                 var documents = arguments.Documents("documents").ConvertAll(RawBson.Encode);
-                return transaction => new("ids", new BsonArray(transaction.InsertMany(documents)));
+                long? idMax = arguments.Number("idMax");
+                return transaction => new("ids", AtMost(idMax, transaction.InsertMany(documents)));
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
                 var loadedId = arguments.Optional("loadedId");
                 var members = arguments.Optional("members") is null ? null : arguments.Document("members");
-                return transaction => new("existed", transaction.Store(new(id, document, upsert, loadedId, members)));
+                var replacement = new Replacement(id, document, upsert, loadedId, members);
+                return DocumentVersion.Guard(
+                    arguments, BucketQuery.ById(id).Filter, transaction => new("existed", transaction.Store(replacement)));
             case "update" or "delete":
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
-                if (name == "delete") return transaction => new("deleted", Expect(transaction.Delete(query), expected));
+                if (name == "delete")
+                    return DocumentVersion.Guard(arguments, query, open => new("deleted", Expect(open.Delete(query), expected)));
                 var update = arguments.Document("update");
                 if (!arguments.Flag("upsert")) return transaction => new("matched", Expect(transaction.Update(query, update), expected));
                 return transaction =>
@@ -168,6 +187,8 @@ internal static class BucketCommands
             case "drop-index":
                 string index = arguments.Text("fields");
                 return transaction => new("existed", transaction.DropIndex(index));
+            case CollectionCommands.Drop:
+                throw BucketException.Invalid($"\"{CollectionCommands.Argument}\" is required");
             default:
                 throw BucketException.Invalid($"a transaction takes {StepNames.Replace(" ", ", ")}, not {name}");
         }
@@ -180,6 +201,10 @@ internal static class BucketCommands
         var (update, returnNew, upsert) = (arguments.Document("update"), arguments.Flag("new"), arguments.Flag("upsert"));
         return transaction => transaction.FindAndUpdate<BsonDocument>(query, update, returnNew, upsert);
     }
+
+    private static BsonArray AtMost(long? idMax, List<BsonValue> ids) => ids.Exists(id => id.IsInt64 && id.AsInt64 > idMax)
+        ? throw BucketException.Invalid($"no id is left up to {idMax}; make the id a long")
+        : new BsonArray(ids);
 
     private static long Expect(long matches, long? expected) => matches == (expected ?? matches)
         ? matches

@@ -104,7 +104,8 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
     private static BsonValue? Get(object? owner, BsonArray names, bool anyCase, BsonValue missing) => owner switch
     {
         BsonDocument fields => fields.GetValue($"{names[0]}", null) ?? fields.GetValue($"{names[^1]}", null)
-            ?? fields.LastOrDefault(own => anyCase && own.Name.Equals($"{names[0]}", StringComparison.OrdinalIgnoreCase)).Value ?? missing,
+            ?? fields.LastOrDefault(own => anyCase && own.Name.Equals($"{names[0]}", StringComparison.OrdinalIgnoreCase)).Value
+            ?? (Initializers.IsUnknown(missing, out string? reason) ? throw BucketException.Invalid(reason) : missing),
         _ => DocumentUpdate.Child(owner as BsonArray, $"{names[0]}"),
     };
 

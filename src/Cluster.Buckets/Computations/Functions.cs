@@ -113,6 +113,7 @@ internal static class Functions
 
     private static object OfDate(string name, DateTime time, object?[] rest) => (name, rest) switch
     {
+        ("ticks", []) => time.Ticks,
         ("Year", []) => time.Year,
         ("Month", []) => time.Month,
         ("Day", []) => time.Day,

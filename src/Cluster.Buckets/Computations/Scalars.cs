@@ -29,6 +29,7 @@ internal static class Scalars
                 (nameof(Int32), BsonInt32 number) => number.Value,
                 (nameof(Double), BsonDouble number) => number.Value,
                 (nameof(Boolean), BsonBoolean flag) => flag.Value,
+                (nameof(DateTime), BsonDocument time) => StoredTime.Compared(time),
                 (nameof(DateTime), BsonInt64 ticks) => new DateTime(ticks.Value),
                 (nameof(TimeSpan), BsonValue ticks and (BsonInt32 or BsonInt64)) => new TimeSpan(ticks.ToInt64()),
                 (nameof(ObjectId), BsonValue id) => ObjectId.Parse($"{id}"),

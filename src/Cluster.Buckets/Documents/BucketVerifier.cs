@@ -10,19 +10,29 @@ internal static class BucketVerifier
         if (pages.PageCount == 0) return;
         try
         {
-            var (_, counters, indexes) = Catalog.Read(pages);
+            var own = Catalog.Read(pages);
             var trees = new TreeVerifier(pages, cancellation);
-            Require(trees.CheckTree(counters.DocumentRoot) == counters.Documents, "the number of documents is wrong");
-            long changes = trees.CheckTree(counters.ChangeRoot) - Receipts.CountEntries(pages, counters.ChangeRoot);
-            Require(changes == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
-            long entries = indexes.Sum(index => trees.CheckTree(index.Root));
+            if (own.Collections.Root != 0) trees.CheckTree(own.Collections.Root);
+            List<Catalog> catalogs = [own, .. own.Collections.All(pages)];
+            var entries = catalogs.ConvertAll(catalog => CheckTrees(pages, trees, catalog));
             trees.CheckRemainingPages();
-            Require(CheckDocuments(pages, counters, indexes, cancellation) == entries, "an index has entries without a document");
+            foreach (var ((_, counters, indexes), count) in catalogs.Zip(entries))
+                Require(CheckDocuments(pages, counters, indexes, cancellation) == count, "an index has entries without a document");
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or BucketException { Error: BucketError.InvalidInput })
         {
             throw new BucketException(BucketError.Corrupt, $"a page has a valid checksum but malformed content: {e.Message}", e);
         }
+    }
+
+    /// <summary>Returns the number of entries in the indexes.</summary>
+    private static long CheckTrees(PageSnapshot pages, TreeVerifier trees, Catalog catalog)
+    {
+        var (_, counters, indexes) = catalog;
+        Require(trees.CheckTree(counters.DocumentRoot) == counters.Documents, "the number of documents is wrong");
+        long changes = trees.CheckTree(counters.ChangeRoot) - Receipts.CountEntries(pages, counters.ChangeRoot);
+        Require(changes == counters.LastChange - counters.TrimmedChange, "the number of changes is wrong");
+        return indexes.Sum(index => trees.CheckTree(index.Root));
     }
 
     /// <summary>Returns the number of index entries that the documents account for.</summary>

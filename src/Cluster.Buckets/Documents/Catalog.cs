@@ -21,13 +21,16 @@ internal struct CatalogCounters
     public long ChangeBytes;
 }
 
-/// <summary>The roots, counters and index definitions in page 0. The first index is that of _id.</summary>
+/// <summary>The roots, counters and index definitions of a bucket or of a collection. The first index is that of _id.</summary>
 internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIndex[] Indexes)
 {
     public static readonly Catalog Empty =
         new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0, KeyVersion.Second)]);
 
     private const int DefinitionHeaderSize = 7;
+
+    /// <summary>Takes the place of an index. Earlier releases, whose vacuum would drop the collections, refuse it.</summary>
+    private const string CollectionsMark = "$collections";
 
     /// <summary>Precedes the fields. Earlier releases would ignore a flag and write wrong keys, but they refuse this name.</summary>
     private const string SecondVersionMark = "$v2:";
@@ -38,55 +41,117 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>The mapping of objects; 0 if the file does not record it.</summary>
     public byte Mapping { get; init; }
 
+    /// <summary>The collection; null for the bucket itself.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>In a collection: no numeric id was ever above it.</summary>
+    public long LastId { get; init; }
+
+    public CollectionList Collections { get; init; }
+
+    /// <summary>0 until the first write has created the trees.</summary>
+    public int DocumentRoot => Counters.DocumentRoot;
+
+    /// <summary>Grows with each written document. Only its growth within one transaction has a meaning.</summary>
+    public long Writes => Counters.LastChange + Collections.Writes;
+
     public bool HasExpiry => Array.Exists(Indexes, index => index.ExpirySeconds is not null);
 
     public IEnumerable<BucketQuery> ExpiredAt(DateTimeOffset now) =>
         from index in Indexes where index.ExpirySeconds is not null select index.ExpiredAt(now);
 
+    /// <summary>The catalog that a request means. A bucket has either documents of its own or collections, and refuses the other.</summary>
+    public Catalog Select(IPageReader pages, string? collection)
+    {
+        if (Name is not null) return this;
+        if (collection is null)
+        {
+            CheckHasNoCollections();
+            return this;
+        }
+
+        if (Counters.Documents > 0 && !CollectionList.IsStaged(collection))
+            throw BucketException.Invalid("the bucket has documents outside collections; call DocumentStore.ConvertBucketAsync first");
+        return Collections.Find(pages, collection);
+    }
+
+    public void CheckHasNoCollections()
+    {
+        if (!Collections.IsPublished) return;
+        throw BucketException.Invalid("the bucket has collections; name one of those that its status lists, or use DocumentStore");
+    }
+
     public static Catalog Read(IPageReader pages)
     {
         if (pages.PageCount == 0) return Empty;
         var meta = new MetaPage(pages.Read(0));
+        return Read(meta.Catalog, name: null) with { Sequence = meta.Commit.Sequence, Mapping = meta.Mapping };
+    }
+
+    public static Catalog Read(ReadOnlySpan<byte> bytes, string? name)
+    {
         var indexes = new List<StoredIndex>();
-        var rest = meta.Catalog[CatalogCounters.Size..];
+        CollectionList collections = default;
+        var rest = bytes[CatalogCounters.Size..];
         while (BinaryPrimitives.TryReadInt32LittleEndian(rest, out int root) && root != 0)
         {
             int end = DefinitionHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(rest[5..]);
-            string name = Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]);
-            long? expiry = null;
-            if (name.Split(':', 3) is [ExpiryMark, var digits, var fields]
-                && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds))
-                (expiry, name) = (seconds, fields);
-            var version = name.StartsWith(SecondVersionMark, StringComparison.Ordinal) ? KeyVersion.Second : KeyVersion.First;
-            if (version == KeyVersion.Second) name = name[SecondVersionMark.Length..];
-            if (name.StartsWith('$')) throw BucketException.Corrupt($"the index {name} has a version that this build does not read");
-            var traits = StoredIndex.Complete((IndexTraits)rest[4], version);
-            indexes.Add(new StoredIndex(OrderedField.ReadList(name), traits, root, version) { ExpirySeconds = expiry });
+            string text = Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]);
+            if (text == CollectionsMark) collections = new CollectionList(root, IsPublished: rest[4] != 0);
+            else indexes.Add(ReadIndex(text, (IndexTraits)rest[4], root) with { RepeatsNulls = name is not null && indexes.Count > 0 });
             rest = rest[end..];
         }
 
-        return new Catalog(meta.Commit.Sequence, MemoryMarshal.Read<CatalogCounters>(meta.Catalog), [.. indexes])
-        {
-            Mapping = meta.Mapping,
-        };
+        return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes]) { Name = name, Collections = collections };
     }
 
     public void Write(MetaPage meta)
     {
         meta.Mapping = Mapping;
         meta.Catalog.Clear();
-        MemoryMarshal.Write(meta.Catalog, Counters);
-        var rest = meta.Catalog[CatalogCounters.Size..];
+        Write(meta.Catalog);
+    }
+
+    /// <summary>Returns the number of bytes.</summary>
+    public int Write(Span<byte> target)
+    {
+        MemoryMarshal.Write(target, Counters);
+        int length = CatalogCounters.Size;
         foreach (var index in Indexes)
         {
-            string name = index.Version == KeyVersion.Second ? SecondVersionMark + index.Name : index.Name;
-            if (index.ExpirySeconds is { } seconds) name = $"{ExpiryMark}:{seconds}:{name}";
-            if (rest.Length < DefinitionHeaderSize || !Encoding.UTF8.TryGetBytes(name, rest[DefinitionHeaderSize..], out int length))
-                throw BucketException.Invalid($"the index definitions exceed {meta.Catalog.Length - CatalogCounters.Size} bytes");
-            BinaryPrimitives.WriteInt32LittleEndian(rest, index.Root);
-            rest[4] = (byte)index.Traits;
-            BinaryPrimitives.WriteUInt16LittleEndian(rest[5..], (ushort)length);
-            rest = rest[(DefinitionHeaderSize + length)..];
+            string text = index.Version == KeyVersion.Second ? SecondVersionMark + index.Name : index.Name;
+            if (index.ExpirySeconds is { } seconds) text = $"{ExpiryMark}:{seconds}:{text}";
+            length = WriteDefinition(target, length, index.Root, (byte)index.Traits, text);
         }
+
+        if (Collections.Root == 0) return length;
+        return WriteDefinition(target, length, Collections.Root, Collections.IsPublished ? (byte)1 : (byte)0, CollectionsMark);
+    }
+
+    private static StoredIndex ReadIndex(string name, IndexTraits traits, int root)
+    {
+        long? expiry = null;
+        if (name.Split(':', 3) is [ExpiryMark, var digits, var fields]
+            && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds))
+            (expiry, name) = (seconds, fields);
+        var version = name.StartsWith(SecondVersionMark, StringComparison.Ordinal) ? KeyVersion.Second : KeyVersion.First;
+        if (version == KeyVersion.Second) name = name[SecondVersionMark.Length..];
+        if (name.StartsWith('$')) throw BucketException.Corrupt($"the index {name} has a version that this build does not read");
+        return new StoredIndex(OrderedField.ReadList(name), StoredIndex.Complete(traits, version), root, version)
+        {
+            ExpirySeconds = expiry,
+        };
+    }
+
+    /// <summary>Returns the offset of the next definition.</summary>
+    private static int WriteDefinition(Span<byte> target, int offset, int root, byte flags, string text)
+    {
+        var rest = target[offset..];
+        if (rest.Length < DefinitionHeaderSize || !Encoding.UTF8.TryGetBytes(text, rest[DefinitionHeaderSize..], out int length))
+            throw BucketException.Invalid($"the index definitions exceed {target.Length - CatalogCounters.Size} bytes");
+        BinaryPrimitives.WriteInt32LittleEndian(rest, root);
+        rest[4] = flags;
+        BinaryPrimitives.WriteUInt16LittleEndian(rest[5..], (ushort)length);
+        return offset + DefinitionHeaderSize + length;
     }
 }

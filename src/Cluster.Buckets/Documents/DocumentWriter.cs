@@ -14,12 +14,19 @@ internal sealed class DocumentWriter
     private readonly List<byte[]> _oldKeys = [], _newKeys = [];
     private readonly CancellationToken _cancellation;
     private readonly KeyVersion _newIndexes;
+    private readonly BucketOptions _options;
+    private readonly string? _collection;
     private CatalogCounters _counters;
+    private long _lastId;
 
     public DocumentWriter(PageTransaction pages, Catalog catalog, BucketOptions options, CancellationToken cancellation)
     {
         (_pages, _counters, _indexes, _cancellation) = (pages, catalog.Counters, [.. catalog.Indexes], cancellation);
         (Now, _newIndexes, Mapping) = (options.Time.GetUtcNow(), options.NewIndexes(), catalog.Mapping);
+        _options = options;
+        _collection = catalog.Name;
+        _lastId = catalog.LastId;
+        Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
         _changes = new ChangeLog(_trees, options.ChangeBytes, Now);
     }
@@ -29,20 +36,38 @@ internal sealed class DocumentWriter
     /// <inheritdoc cref="Catalog.Mapping"/>
     public byte Mapping { get; set; }
 
-    public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes]) { Mapping = Mapping };
+    public CollectionList Collections { get; set; }
+
+    public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
+    {
+        Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections,
+    };
+
+    /// <summary>The writer of a collection, in the same transaction.</summary>
+    public DocumentWriter For(Catalog collection) => new(_pages, collection, _options, _cancellation);
 
     public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query, _cancellation);
 
     public BsonValue Insert(ReadOnlySpan<byte> document)
     {
+        if (Collections.IsPublished) Catalog.CheckHasNoCollections();
         RawBson.Validate(document);
-        if (!RawBson.IdOf(document).Exists)
-            document = RawBson.WithId(document, new RawValue(BsonType.ObjectId, ObjectId.GenerateNewId().ToByteArray()));
+        if (!RawBson.IdOf(document).Exists) document = WithNewId(document);
         var id = RawBson.IdOf(document);
         if (id.Type == BsonType.Array) throw BucketException.Invalid("_id must not be an array");
         Initialize();
         Store(++_counters.LastRecord, [], document);
-        return RawBson.Decode(id);
+        var value = RawBson.Decode(id);
+        if (_collection is not null && value.IsNumeric) _lastId = Math.Max(_lastId, ExactNumber.Floor(value));
+        return value;
+    }
+
+    /// <summary>In a collection: a number that no document has had as its id, and that is never returned again.</summary>
+    public long NextId()
+    {
+        if (_lastId == long.MaxValue) throw BucketException.Invalid($"{_collection} has no id left; give the document one");
+        Initialize();
+        return ++_lastId;
     }
 
     /// <summary>Replaces each match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
@@ -65,6 +90,7 @@ internal sealed class DocumentWriter
 
     public bool EnsureIndex(string fields, bool unique, bool sparse)
     {
+        Catalog.CheckHasNoCollections();
         var traits = (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0);
         if (StoredIndex.Find(_indexes, fields) is { } existing)
         {
@@ -74,14 +100,18 @@ internal sealed class DocumentWriter
 
         QueryCursor.CheckDirections(_pages, Catalog, OrderedField.ParseList(fields), _cancellation);
         Initialize();
-        _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes));
-        Catalog.Write(_pages.Meta);
+        _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes)
+        {
+            RepeatsNulls = _collection is not null,
+        });
+        CheckDefinitions();
         Fill(_indexes.Count - 1);
         return true;
     }
 
     public bool SetExpiry(string field, long? seconds)
     {
+        if (_collection is not null) throw BucketException.Invalid("a collection has no expiry; delete its old documents with a filter");
         if (OrderedField.ParseList(field) is not [{ Path.Text: not RawBson.IdName }])
             throw BucketException.Invalid($"expiry needs one field other than _id, not {field}");
         var index = StoredIndex.Find(_indexes, field);
@@ -91,12 +121,13 @@ internal sealed class DocumentWriter
         if (index is null) EnsureIndex(field, unique: false, sparse: false);
         int position = index is null ? _indexes.Count - 1 : _indexes.IndexOf(index);
         _indexes[position] = _indexes[position] with { ExpirySeconds = seconds };
-        Catalog.Write(_pages.Meta);
+        CheckDefinitions();
         return true;
     }
 
     public bool DropIndex(string fields)
     {
+        Catalog.CheckHasNoCollections();
         if (StoredIndex.Find(_indexes, fields) is not { } index) return false;
         if (index.Name == RawBson.IdName) throw BucketException.Invalid("the index of _id cannot be dropped");
         _trees.Drop(index.Root);
@@ -108,6 +139,38 @@ internal sealed class DocumentWriter
     {
         if (source.PageCount == 0) return;
         _pages.Truncate();
+        CopyTrees(source);
+        new CollectionWriter(_pages, this).Rebuild(source);
+    }
+
+    /// <summary>Frees all trees of a collection. Returns whether it had any. A watcher of its changes finds a gap.</summary>
+    public bool Drop()
+    {
+        if (_counters.DocumentRoot == 0) return false;
+        _trees.Drop(_counters.ChangeRoot);
+        DropDocuments();
+        _counters = new CatalogCounters { LastChange = _counters.LastChange + 1, TrimmedChange = _counters.LastChange + 1 };
+        return true;
+    }
+
+    /// <summary>Removes the documents and indexes of a bucket. The tree of changes stays, because it has the receipts.</summary>
+    public void Clear()
+    {
+        DropDocuments();
+        _counters.Documents = 0;
+        _counters.DocumentRoot = _trees.Create(PageType.Data);
+        CreateIdIndex();
+    }
+
+    /// <summary>Fails if the definitions of the indexes are too long. Otherwise the transaction has a change to commit.</summary>
+    public void CheckDefinitions()
+    {
+        if (_collection is null) Catalog.Write(_pages.Meta);
+        else CollectionList.Encode(Catalog);
+    }
+
+    public void CopyTrees(IPageReader source)
+    {
         _counters.DocumentRoot = _trees.Copy(source, _counters.DocumentRoot);
         _counters.ChangeRoot = _trees.Copy(source, _counters.ChangeRoot);
         for (int i = 0; i < _indexes.Count; i++)
@@ -127,7 +190,7 @@ internal sealed class DocumentWriter
         };
         try
         {
-            Catalog.Write(_pages.Meta);
+            CheckDefinitions();
             Fill(position);
             return true;
         }
@@ -157,9 +220,29 @@ internal sealed class DocumentWriter
     /// <summary>A bucket gets its first pages with its first write. Until then it can become a replica of any other.</summary>
     public void Initialize()
     {
-        if (_pages.PageCount > 0) return;
+        if (_counters.DocumentRoot != 0) return;
         (_counters.DocumentRoot, _counters.ChangeRoot) = (_trees.Create(PageType.Data), _trees.Create(PageType.Data));
+        CreateIdIndex();
+    }
+
+    private void CreateIdIndex() =>
         _indexes[0] = new StoredIndex(_indexes[0].Fields, IndexTraits.Unique, _trees.Create(PageType.Index), _newIndexes);
+
+    private void DropDocuments()
+    {
+        _trees.Drop(_counters.DocumentRoot);
+        foreach (var index in _indexes) _trees.Drop(index.Root);
+        _indexes.Clear();
+        _indexes.AddRange(Catalog.Empty.Indexes);
+    }
+
+    private byte[] WithNewId(ReadOnlySpan<byte> document)
+    {
+        if (_collection is null) return RawBson.WithId(document, new RawValue(BsonType.ObjectId, ObjectId.GenerateNewId().ToByteArray()));
+        long number = NextId();
+        return RawBson.WithId(document, number <= int.MaxValue
+            ? new RawValue(BsonType.Int32, BitConverter.GetBytes((int)number))
+            : new RawValue(BsonType.Int64, BitConverter.GetBytes(number)));
     }
 
     private byte[] Load(long record)
@@ -215,7 +298,8 @@ internal sealed class DocumentWriter
             { Length: > 200 } text => string.Concat(text.EnumerateRunes().Take(200)) + "...",
             var text => text,
         };
-        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name} already has {shown}{index.Hint}");
+        string owner = _collection is null || CollectionList.IsStaged(_collection) ? "" : $" of {_collection}";
+        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name}{owner} already has {shown}{index.Hint}");
     }
 
     /// <summary>Keys for an index, from a record on. Adding them in order visits each page of the index once per run.</summary>

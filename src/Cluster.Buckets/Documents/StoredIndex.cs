@@ -39,6 +39,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     /// <summary>A document expires this long after the earliest date in the only field.</summary>
     public long? ExpirySeconds { get; init; }
 
+    /// <summary>As in every collection: a key with a null is followed by its record number, so it never counts as a duplicate.</summary>
+    public bool RepeatsNulls { get; init; }
+
     public bool IsUnique => Traits.HasFlag(IndexTraits.Unique);
 
     public bool IsSparse => Traits.HasFlag(IndexTraits.Sparse);
@@ -90,14 +93,16 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         keys.Clear();
         if (document.IsEmpty) return IndexTraits.None;
         var traits = IndexTraits.None;
-        bool leavesOut = Collect(RawValue.Document(document), keys, ref traits);
+        HashSet<byte[]>? withNulls = IsUnique && RepeatsNulls ? [] : null;
+        bool leavesOut = Collect(RawValue.Document(document), keys, withNulls, ref traits);
         KeyOrder.SortDistinct(keys);
         if (keys.Count > (leavesOut ? 0 : 1)) traits |= IndexTraits.Arrays;
         var number = new NumberKey(record);
         for (int i = 0; i < keys.Count; i++)
         {
+            bool mayRepeat = !IsUnique || withNulls?.Contains(keys[i]) == true;
             if ((keys[i] = Shorten(keys[i])).Length > KeySizeMax) traits |= IndexTraits.LongKeys;
-            if (!IsUnique) keys[i] = [.. keys[i], .. (ReadOnlySpan<byte>)number];
+            if (mayRepeat) keys[i] = [.. keys[i], .. (ReadOnlySpan<byte>)number];
         }
 
         KeyOrder.SortDistinct(keys);
@@ -109,11 +114,13 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     private static byte[] Shorten(byte[] key) => key.Length <= KeySizeMax ? key : [.. key.AsSpan(0, KeySizeMax), .. SHA256.HashData(key)];
 
     /// <summary>Returns whether a key was left out because the index is sparse.</summary>
-    private bool Collect(RawValue document, List<byte[]> keys, ref IndexTraits traits)
+    /// <param name="withNulls">Gets those of the keys that have a null.</param>
+    private bool Collect(RawValue document, List<byte[]> keys, HashSet<byte[]>? withNulls, ref IndexTraits traits)
     {
         if (Fields is [var only])
         {
             only.GetKeys(document, keys, Version);
+            withNulls?.UnionWith(keys.Where(OrderedField.IsNull));
             return IsSparse && keys.RemoveAll(OrderedField.IsMissing) > 0;
         }
 
@@ -126,6 +133,7 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
             byte[] joined = [.. row[0]!, .. row[1]!];
             foreach (byte[]? next in row.AsSpan(2)) joined = [.. Shorten(joined), .. next!];
             keys.Add(joined);
+            if (withNulls is not null && Array.Exists(row, key => OrderedField.IsNull(key!))) withNulls.Add(joined);
         }
 
         return keys.Count < rows.Count;

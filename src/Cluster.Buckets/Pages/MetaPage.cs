@@ -10,6 +10,7 @@ internal readonly record struct CommitId(long Generation, long Sequence);
 internal readonly struct MetaPage(Page page)
 {
     public const int GenerationsMax = 192;
+    public const int CatalogSize = Page.Size - CatalogOffset;
 
     private const int GenerationsOffset = 40;
     private const int CatalogOffset = GenerationsOffset + GenerationsMax * 16;

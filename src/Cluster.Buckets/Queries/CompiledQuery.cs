@@ -25,6 +25,8 @@ internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
 
     public string? Hint => _query?.Hint;
 
+    public string? Collection => _query?.Collection;
+
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;
 

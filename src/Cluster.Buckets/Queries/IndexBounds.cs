@@ -74,7 +74,7 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
 
     private bool IsEmpty(KeyRange range)
     {
-        if (pages.PageCount == 0) return true;
+        if (index.Root == 0) return true;
         using var entries = new TreeCursor(pages, index.Root);
         return !entries.Seek(range.Start) || entries.Key.SequenceCompareTo(range.End) >= 0;
     }

@@ -16,7 +16,7 @@ internal sealed record IndexScan(StoredIndex Index, List<KeyRange> Ranges, bool 
     /// <summary>The entries in the ranges. It is exact for a range within three leaves, and reads a few pages per level.</summary>
     public double Estimate(IPageReader pages)
     {
-        if (pages.PageCount == 0) return 0;
+        if (Index.Root == 0) return 0;
         var root = new TreeNode(pages.Read(Index.Root));
         return Ranges.Sum(range => Estimate(pages, root, range));
     }

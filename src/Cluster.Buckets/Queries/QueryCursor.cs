@@ -20,6 +20,7 @@ internal sealed class QueryCursor : IDisposable
 
     public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
     {
+        catalog = catalog.Select(pages, query.Collection);
         foreach (var other in query.OtherIds)
         {
             using var exact = new QueryCursor(pages, catalog, query.FilterAlone, cancellation);
@@ -32,7 +33,7 @@ internal sealed class QueryCursor : IDisposable
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
         _scans = plan.Scans;
-        _documents = pages.PageCount == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
+        _documents = catalog.DocumentRoot == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
         _matches = (_documents is null ? [] : plan.Trial is null ? Scan() : ScanWithTrial(plan)).GetEnumerator();
     }
 

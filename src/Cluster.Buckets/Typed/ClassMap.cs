@@ -16,7 +16,8 @@ internal sealed class ClassMap
     {
         (Type, Contracts) = (type, contracts);
         if (!contracts.Writing.TryGetTypeInfo(type, out var contract)) return;
-        (Id, Marker) = (IdMember.Of(contract, contracts), TypeMarker.Of(type, contracts));
+        if (contracts.Mapping.IsExact) Key = KeyMember.Of(contract, contracts);
+        else (Id, Marker) = (IdMember.Of(contract, contracts), TypeMarker.Of(type, contracts));
         IsModel = contract.Kind == JsonTypeInfoKind.Object && !IsAnonymous(type);
         IsClosed = IsModel && !contract.Properties.Any(member => member.IsExtensionData);
         IsCopied = type.IsValueType || type.GetMethod("<Clone>$") is not null;
@@ -28,6 +29,9 @@ internal sealed class ClassMap
     public Contracts Contracts { get; }
 
     public IdMember? Id { get; }
+
+    /// <summary>Takes the place of <see cref="Id"/> in a collection.</summary>
+    public KeyMember? Key { get; }
 
     /// <summary>Set for a subclass of a type that has [JsonDerivedType].</summary>
     public TypeMarker? Marker { get; }

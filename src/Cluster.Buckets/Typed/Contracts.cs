@@ -14,6 +14,7 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
     private readonly FieldRules _fields = new(options, mapping);
     private readonly ConcurrentDictionary<Type, ClassMap> _maps = [];
     private readonly ConcurrentDictionary<(Type, JsonConverter?, JsonNumberHandling?), JsonTypeInfo> _holders = [];
+    private readonly ConcurrentDictionary<(Type, JsonConverter?), JsonTypeInfo> _loaders = [];
     private UnknownFields? _unknown;
 
     public Mapping Mapping => mapping;
@@ -77,8 +78,33 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
         MemberRules.NeedsTrial = false;
         var document = Serialize(value, declared);
         var map = MapOf(value.GetType());
-        if (MemberRules.NeedsTrial && mapping.FollowsModel) CheckComesBack(document, declared, value, map.IsModel && mapping.IsStrict);
-        return document;
+        if (!MemberRules.NeedsTrial || !mapping.FollowsModel) return document;
+        try
+        {
+            MemberRules.IsInTrial = true;
+            CheckComesBack(mapping.IsExact ? Serialize(value, declared) : document, declared, value, map.IsModel && mapping.IsStrict);
+            return document;
+        }
+        finally
+        {
+            MemberRules.IsInTrial = false;
+        }
+    }
+
+    /// <summary>Loads one stored value as a member of that type, with that converter, loads it.</summary>
+    public object? Load(Type type, JsonConverter? converter, BsonValue value)
+    {
+        var holder = _loaders.GetOrAdd((type, converter), _ =>
+        {
+            var contract = JsonTypeInfo.CreateJsonTypeInfo<StrongBox<object?>>(Reading);
+            var field = contract.CreateJsonPropertyInfo(type, "v");
+            field.Set = (box, loaded) => ((IStrongBox)box).Value = loaded;
+            field.CustomConverter = converter;
+            contract.CreateObject = () => new();
+            contract.Properties.Add(field);
+            return contract;
+        });
+        return ((IStrongBox)PlainJson.Read(RawBson.Encode(new("v", value)), holder)!).Value;
     }
 
     public object? Read(byte[] bson, Type type)
@@ -86,7 +112,7 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
         Strict.GetTypeInfo(type); // collects the other names
         try
         {
-            if (_rules.OtherNames.IsEmpty) return PlainJson.Read(bson, type, Strict);
+            if (_rules.OtherNames.IsEmpty) return PlainJson.Read(bson, Strict.GetTypeInfo(type));
         }
         catch (JsonException)
         {
@@ -95,7 +121,7 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
 
         var document = RawBson.Decode(bson);
         SettleNames(document, type);
-        return PlainJson.Read(RawBson.Encode(document), type, Reading);
+        return PlainJson.Read(RawBson.Encode(document), Reading.GetTypeInfo(type));
     }
 
     public static BsonDocument Serialize(object? value, JsonTypeInfo type) =>

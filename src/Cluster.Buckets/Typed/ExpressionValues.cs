@@ -63,10 +63,14 @@ internal static class ExpressionValues
     public static object?[] ValuesOf(Expression list)
     {
         if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
+        return HasUsualComparer(values) && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
+    }
+
+    public static bool HasUsualComparer(object values)
+    {
         object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
-        bool isUsual = comparer is null || comparer == StringComparer.Ordinal
+        return comparer is null || comparer == StringComparer.Ordinal
             || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
-        return isUsual && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
     }
 
     public static bool IgnoresCase(Expression comparison) => ValueOf(comparison) switch

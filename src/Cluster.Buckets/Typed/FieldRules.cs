@@ -77,7 +77,7 @@ internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) :
 
     private void Settle(JsonTypeInfo contract)
     {
-        bool endsCycles = given.ReferenceHandler is null;
+        bool endsCycles = given.ReferenceHandler is null && !mapping.IsExact;
         var leftOut = new List<JsonPropertyInfo>();
         foreach (var member in contract.Properties.ToList())
         {

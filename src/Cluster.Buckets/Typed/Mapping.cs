@@ -19,6 +19,9 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     /// <summary>With Version1: the file is from 0.2.0, but the program may not be. With Version3: a conversion has not ended.</summary>
     public bool IsUnsettled { get; init; }
 
+    /// <summary>The rules of collections: no other name, type or time zone stands in for what was saved. No file records it.</summary>
+    public bool IsExact { get; init; }
+
     /// <summary>The file's documents, which show how its types were stored.</summary>
     public IEnumerable<BsonDocument> Documents { get; init; } = [];
 

@@ -73,6 +73,7 @@ internal static class MemberConditions
             return Join("$or", [.. values.Select(value => member.IsAnyOf([value]))]);
         BsonDocument condition = values is [var only] ? new("$eq", only) : new("$in", values);
         if (member.Kind == JsonTypeInfoKind.Enumerable) condition.Add("$not", new BsonDocument("$any", new BsonDocument()));
+        if (member.Contracts.Mapping.IsExact) return member.Has(condition);
         BsonArray others = [.. values.Select(value => BucketQuery.ById(value).OtherId).OfType<BsonValue>()];
         if (member.Id is null)
         {
@@ -95,6 +96,19 @@ internal static class MemberConditions
         return filter.Add(FilterParser.OnInsert, new BsonDocument(RawBson.IdName, id).Set(member.Path, id));
     }
 
+    /// <summary>Whether this step is the first on the path to a place that a document lacks.</summary>
+    public static BsonDocument Lacks(StoredMember step, StoredMember place)
+    {
+        var rest = place.Steps[step.Steps.Length..];
+        var absent = AbsentAbove(step.Path, rest);
+        return step.Parent!.Path == "" ? absent : Join("$and", absent, On(step.Parent.Path, new("$exists", true)));
+    }
+
+    /// <summary>As <see cref="Absent"/>, in a form that an index on the end of the path serves.</summary>
+    private static BsonDocument AbsentAbove(string path, StoredMember[] rest) => Join(
+        "$and", On(rest.Aggregate(path, (above, step) => Below(above, step.Name)), new("$eq", BsonNull.Value)),
+        On(path, new("$exists", false)));
+
     private static string Below(string path, string name) => path == "" ? name : $"{path}.{name}";
 
     /// <summary>Applies a test at the end of a path, on which a missing field has another name or stands for a default.</summary>
@@ -104,13 +118,20 @@ internal static class MemberConditions
         if (steps is not [var step, .. var rest]) return test(parent);
         string path = Below(parent, byOtherName ? step.OtherName! : step.Name);
         var stored = Loaded(rest, path, test, hasDefaults);
-        var absent = parent == "" ? Absent(path) : Join("$and", Absent(path), On(parent, new("$ne", BsonNull.Value)));
+        var absent = step.Contracts.Mapping.IsExact ? AbsentAbove(path, rest) : Absent(path);
+        if (parent != "") absent = Join("$and", absent, On(parent, new("$ne", BsonNull.Value)));
         if (!byOtherName && step.OtherName is not null)
             return Join("$or", Join("$and", stored, Negate(absent)), Join("$and", absent, Loaded(steps, parent, test, hasDefaults, true)));
         bool matchesAbsent = new FilterParser().Parse(test("v")).Matches(new BsonDocument());
         // Before Version3 a default only takes a match away, because programs rely on a missing field to tell types apart.
         if (!hasDefaults || (!step.Contracts.Mapping.IsStrict && matchesAbsent == step.IsNegated)) return stored;
         if (step.Default() is not { IsBsonNull: false } value) return stored;
+        if (Initializers.IsUnknown(value, out string? reason))
+        {
+            var present = matchesAbsent ? Join("$and", stored, Negate(absent)) : stored;
+            return Join("$or", present, Join("$and", absent, TypeCheck.Refusal(reason)));
+        }
+
         if (new FilterParser().Parse(Loaded(rest, "v", test)).Matches(new BsonDocument("v", value)) == matchesAbsent) return stored;
         return matchesAbsent ? Join("$and", stored, Negate(absent)) : Join("$or", stored, absent);
     }

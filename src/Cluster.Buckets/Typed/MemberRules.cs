@@ -25,11 +25,20 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     [field: ThreadStatic]
     public static bool NeedsTrial { get; set; }
 
+    /// <summary>Set while this thread runs that trial, in which a collection writes computed members too.</summary>
+    [field: ThreadStatic]
+    public static bool IsInTrial { get; set; }
+
     /// <summary>For a member with [BsonElement]: the one of its two names that is only read.</summary>
     public ConcurrentDictionary<(Type Type, string Name), string> OtherNames { get; } = [];
 
     public static T? AttributeOf<T>(JsonPropertyInfo member)
         where T : Attribute => (member.AttributeProvider as MemberInfo)?.GetCustomAttribute<T>();
+
+    /// <summary>Whether nothing can be loaded into it.</summary>
+    public static bool IsComputed(JsonPropertyInfo member) =>
+        member is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo property }
+        && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is null;
 
     public bool IsIgnored(JsonPropertyInfo member) => mapping.FollowsModel && AttributeOf<BsonIgnoreAttribute>(member) is not null;
 
@@ -73,6 +82,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         string? refusal = lost is not null
             ? $"{type.Type.Name}.{lost.Name} would not be stored; mark it with [JsonInclude]"
             : hasHiddenState && type.Properties.Count == 0 ? $"{type.Type.Name} has only private data; give it a JsonConverter" : null;
+        if (mapping.IsExact) StoreOnlyData(type, hasHiddenState);
         if (!mapping.FollowsModel || (!isDoubtful && refusal is null && type.Type.IsSealed)) return;
         type.OnSerializing += value =>
         {
@@ -82,6 +92,20 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     }
 
     public static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
+
+    /// <summary>Every member that loads is stored, and may be missing. A computed one could go stale, so it is not stored.</summary>
+    private void StoreOnlyData(JsonTypeInfo type, bool hasHiddenState)
+    {
+        foreach (var member in type.Properties.Where(member => member.Get is not null && !IsIgnored(member)).ToList())
+        {
+            member.IsRequired = false;
+            if (IsComputed(member) && hasHiddenState) member.ShouldSerialize = (_, _) => IsInTrial;
+            else if (IsComputed(member)) type.Properties.Remove(member);
+            else if (AttributeOf<JsonIgnoreAttribute>(member)?.Condition
+                is JsonIgnoreCondition.WhenWritingDefault or JsonIgnoreCondition.WhenWritingNull)
+                member.ShouldSerialize = (_, _) => true;
+        }
+    }
 
     /// <summary>Uses a constructor without parameters, however private. A type whose fields are all stored needs none.</summary>
     private static bool TryConstruct(JsonTypeInfo type, List<MemberInfo> members)
@@ -169,6 +193,6 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
             || AttributeOf<JsonPropertyNameAttribute>(member) is not null)
             return;
         (member.Name, name) = mapping.IsNative ? (name, member.Name) : (member.Name, name);
-        if (name != member.Name) OtherNames[(type.Type, member.Name)] = name;
+        if (name != member.Name && !mapping.IsExact) OtherNames[(type.Type, member.Name)] = name;
     }
 }

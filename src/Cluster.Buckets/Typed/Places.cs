@@ -25,12 +25,16 @@ internal sealed class Places(LambdaExpression lambda, StoredMember root)
     public StoredMember? Find(Expression place) => Unwrap(place) == lambda.Parameters[0] ? root
         : LastStep(Unwrap(place)) is var (owner, enter) && Find(owner) is { } parent ? enter(parent) : null;
 
+    /// <summary>The place whose values an index on a member has. For a list of dates, it lies in the elements.</summary>
+    public static StoredMember Indexed(StoredMember member) =>
+        member.Kind == JsonTypeInfoKind.Enumerable && member.Element().Compared is { IsTimeField: true } time ? time : member.Compared;
+
     /// <summary>For a member, an anonymous object of members, or a Select of those from a list.</summary>
     public IEnumerable<string> PathsOf(Expression members) => Unwrap(members) switch
     {
         NewExpression { Members: not null } several => several.Arguments.SelectMany(PathsOf),
         MethodCallExpression { Method.Name: "Select", Arguments: [var list, LambdaExpression each] }
             when Locate(list) is { Kind: JsonTypeInfoKind.Enumerable } items => new Places(each, items.Element()).PathsOf(each.Body),
-        _ => [FieldPath.Parse(Locate(members).FullPath).Text],
+        _ => [FieldPath.Parse(Indexed(Locate(members)).FullPath).Text],
     };
 }

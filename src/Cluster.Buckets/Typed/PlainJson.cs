@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Typed;
@@ -14,14 +15,14 @@ internal sealed class PlainJson(byte[] bson)
     private readonly ArrayBufferWriter<byte> _json = new(2 * bson.Length + 256);
     private Dictionary<long, BsonValue>? _byOffset;
 
-    public static object? Read(byte[] bson, Type type, JsonSerializerOptions options)
+    public static object? Read(byte[] bson, JsonTypeInfo contract)
     {
         var outer = t_current;
         var json = (t_current = new PlainJson(bson))._json;
         try
         {
             JsonText.Write(json, RawValue.Document(bson), JsonForm.Plain);
-            return JsonSerializer.Deserialize(json.WrittenSpan, type, options);
+            return JsonSerializer.Deserialize(json.WrittenSpan, contract);
         }
         finally
         {

@@ -37,6 +37,18 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     /// <summary>Set for the id member of the document itself.</summary>
     public IdMember? Id => Parent?.Class?.Id is { } id && id.Name == Name ? id : null;
 
+    /// <summary>It is the id of a document in a collection.</summary>
+    public bool IsKey => Parent?.Class?.Key is not null && Name == RawBson.IdName;
+
+    /// <summary>The place that filters, sorts and indexes use. For a date in a collection, that is one field of its stored form.</summary>
+    public StoredMember Compared =>
+        Contracts.Mapping.IsExact && !IsTimeField && StoredTime.FieldOf(ValueType) is { } name && !HasOwnConverter
+            ? new(Type, Contracts) { Parent = this, Name = name, IsTimeField = true }
+            : this;
+
+    /// <summary>It is the <see cref="Compared"/> place of a date.</summary>
+    public bool IsTimeField { get; private init; }
+
     /// <summary>Null for an element.</summary>
     public JsonPropertyInfo? Property { get; private init; }
 
@@ -57,7 +69,7 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
         || (!HasOwnConverter && (ValueType.IsValueType ? ValueType != typeof(JsonElement) : Type == typeof(string))));
 
     /// <summary>A string that MongoDB's driver stores as an ObjectId.</summary>
-    public bool MayBeObjectId => (Property ?? List?.Property) is { } member
+    public bool MayBeObjectId => !Contracts.Mapping.IsExact && (Property ?? List?.Property) is { } member
         && MemberRules.AttributeOf<BsonRepresentationAttribute>(member)?.Representation == BsonType.ObjectId;
 
     /// <summary>Whether it may load as something other than null although its field is missing.</summary>
@@ -66,8 +78,7 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     public bool IgnoresCase => Property is not null && Json.PropertyNameCaseInsensitive;
 
     /// <summary>It is stored, but never loaded.</summary>
-    public bool IsComputed => Property is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo property }
-        && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is null;
+    public bool IsComputed => Property is not null && MemberRules.IsComputed(Property);
 
     /// <summary>Its zero or false is not stored.</summary>
     public bool OmitsDefault => Property is not null && Type == ValueType && Type.IsValueType && JsonIgnoreCondition.WhenWritingDefault
@@ -84,9 +95,11 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     public IEnumerable<StoredMember> Members => Kind != JsonTypeInfoKind.Object ? [] :
         from member in Contract.Properties
         where !member.IsExtensionData && !Contracts.IsIgnored(member) && !IsLeftOut(member)
+        where !(Contracts.Mapping.IsExact && MemberRules.IsComputed(member))
         select new StoredMember(member.PropertyType, Contracts)
         {
-            Parent = this, Name = member.Name, Property = member, Numbers = member.NumberHandling ?? Contract.NumberHandling,
+            Parent = this, Name = member.Name == Class?.Key?.Name ? RawBson.IdName : member.Name, Property = member,
+            Numbers = member.NumberHandling ?? Contract.NumberHandling,
         };
 
     private StoredMember? List { get; init; }
@@ -95,14 +108,20 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
 
     private JsonSerializerOptions Json => Contracts.Writing;
 
-    public StoredMember? Member(string name) => Members.FirstOrDefault(member => MemberRules.NameOf(member.Property!) == name);
+    public StoredMember? Member(string name)
+    {
+        var found = Members.FirstOrDefault(member => MemberRules.NameOf(member.Property!) == name);
+        if (Contracts.Mapping.IsExact && found is not null && Initializers.KeepsOwnComparer(found))
+            throw BucketException.Invalid($"cannot translate {name}: it has its own comparer");
+        return found;
+    }
 
     /// <summary>An element of a list, or a value of a dictionary with string keys. Otherwise null.</summary>
     public StoredMember? Item(object? key) => (Kind, key) switch
     {
         (JsonTypeInfoKind.Enumerable, int position and >= 0) => Element() with { Parent = this, Name = $"{position}" },
         (JsonTypeInfoKind.Dictionary, string name) =>
-            Element() with { Parent = this, Name = Json.DictionaryKeyPolicy?.ConvertName(name) ?? name },
+            Element() with { Parent = this, Name = KeyOf(name) },
         _ => null,
     };
 
@@ -112,6 +131,7 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     /// <param name="isWritten">Fail unless each value would come back.</param>
     public BsonArray Store(IEnumerable<object?> values, bool isWritten = false)
     {
+        if (IsTimeField) return [.. Parent!.Store(values).Select(time => time.IsBsonNull ? time : time[Name])];
         var holder = Contracts.HolderOf(Type, Property?.CustomConverter, Numbers);
         return [.. values.Select(value =>
         {
@@ -123,8 +143,8 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     }
 
     /// <summary>The stored form of the value with which it loads if its field is missing.</summary>
-    public BsonValue Default() => Property is null || IsComputed || (Id is not null && !OmitsDefault)
-        ? BsonNull.Value
+    public BsonValue Default() => Property is null || IsComputed || IsKey || (Id is not null && !OmitsDefault) ? BsonNull.Value
+        : Contracts.Mapping.IsExact ? Initializers.DefaultOf(this)
         : InitialValue(Contracts.MapOf(Parent!.ValueType).Blank) ?? TryStore(Declared) ?? BsonNull.Value;
 
     /// <summary>Null if there is no blank object. A generated context sets every init-only member, also one that has no field.</summary>
@@ -133,6 +153,9 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
 
     /// <summary>The object that an empty document loads as. For an abstract type, a subclass stands in.</summary>
     public static Lazy<object?> Blank(JsonTypeInfo type) => new(() => Create(type));
+
+    private string KeyOf(string name) =>
+        Contracts.Mapping.IsExact ? ExactConverters.EscapeKey(name) : Json.DictionaryKeyPolicy?.ConvertName(name) ?? name;
 
     private object? Declared() => Property!.AssociatedParameter?.DefaultValue ?? (Type.IsValueType ? Activator.CreateInstance(Type) : null);
 
@@ -146,7 +169,8 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
         _ => null,
     };
 
-    private BsonValue? TryStore(Func<object?> make)
+    /// <summary>Null if the value cannot be made or stored.</summary>
+    public BsonValue? TryStore(Func<object?> make)
     {
         try
         {

@@ -64,6 +64,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         Scalars.Store(value switch
         {
             Enum => Convert.ChangeType(value, Plain(value.GetType()), CultureInfo.InvariantCulture),
+            DateTime time when root.Contracts.Mapping.IsExact => time.Ticks,
             DateTime time => (_isByDigits ? time : ValueConverters.InstantOf(time, root.Contracts.Mapping.IsNative)).Ticks,
             DateTimeOffset time => time.UtcTicks,
             DateOnly day => day.ToDateTime(default).Ticks,
@@ -128,6 +129,9 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             ["Coalesce", Of(owner), Of(call.Arguments.FirstOrDefault() ?? Expression.Default(call.Type))],
         MethodCallExpression { Method.Name: "ToString", Object: { } owner } when IsNullable(owner) =>
             ["Concat", Call("ToString", value, owner)],
+        MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time }
+            when root.Contracts.Mapping.IsExact && time.Type == typeof(DateTime) =>
+            throw Refuse(value, "it depends on a time zone; convert the value that you compare it with"),
         MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time } when Names(time, "ToLocalTime") =>
             throw Refuse(value, "it is already a local time"),
         MethodCallExpression { Method.Name: "ToLocalTime", Object: { } time } when time.Type == typeof(DateTime) =>
@@ -137,6 +141,9 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             Call(call.Method.Name, value, call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments]),
         _ => throw Refuse(value, "a bucket cannot compute that"),
     };
+
+    private static bool NeedsOffset(string member) => member is "Year" or "Month" or "Day" or "Hour" or "Minute" or "DayOfWeek"
+        or "DayOfYear" or "Date" or "TimeOfDay" or "AddYears" or "AddMonths";
 
     private static bool IsList(Type type) => type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
 
@@ -167,6 +174,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     /// <summary>A trial with samples shows whether the function exists for those types.</summary>
     private BsonArray Call(string name, Expression source, params Expression[] operands)
     {
+        if (root.Contracts.Mapping.IsExact && operands is [var first, ..] && first.Type == typeof(DateTimeOffset) && NeedsOffset(name))
+            throw Refuse(source, "it depends on the offset; use UtcDateTime, or compare whole values");
         TextRules? rules = null;
         if (source is MethodCallExpression call && call.Method.DeclaringType == typeof(string))
         {

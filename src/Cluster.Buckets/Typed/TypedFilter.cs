@@ -24,11 +24,14 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private bool IsStrict => root.Contracts.Mapping.IsStrict;
 
+    private bool IsExact => root.Contracts.Mapping.IsExact;
+
     public static BucketQuery Of(ClassMap map, LambdaExpression test)
     {
         var writes = new WriteChecks(test, map);
         var translator = new TypedFilter(test, map.Root, writes);
         var filter = translator.Translate(test.Body);
+        if (translator.IsExact) return new(filter) { Class = map }; // A collection has no documents of other types.
         if (translator.Checks.ElementCount > 0) filter = Join("$and", filter, translator.Checks);
         if (map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
         if (translator._restsOnDefaults && !(translator.IsStrict && map.Marker is not null))
@@ -54,8 +57,11 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private BsonDocument TranslateNot(Expression test)
     {
+        // An index serves the comparison with false, but no negation.
+        if (IsExact && root.Class is not null && test is MemberExpression { Expression: ParameterExpression })
+            return Translate(Expression.Equal(test, Expression.Constant(false)));
         var filter = Negated(() => Translate(test));
-        return IsStrict && root.Class is not null && new Places(lambda, root).Find(test) is { } flag
+        return IsStrict && !IsExact && root.Class is not null && new Places(lambda, root).Find(test) is { } flag
             ? filter.Add(FilterParser.OnInsert, new BsonDocument(flag.Path, flag.Store([false])[0]))
             : filter;
     }
@@ -72,11 +78,11 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         {
             if (new RecordEquality(root.Contracts, lambda.Parameters[0]).Visit(test) is var plain && plain != test) return Translate(plain);
             _restsOnDefaults = true;
-            writes.Visit(test);
+            if (!IsExact) writes.Visit(test);
             return new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
         }
 
-        if (IsStrict) writes.Visit(test);
+        if (IsStrict && !IsExact) writes.Visit(test);
         _restsOnDefaults |= part._restsOnDefaults;
         if (part.Checks.ElementCount == 0) return filter;
         if (IsStrict) return Join("$and", part.Checks, filter);
@@ -99,11 +105,19 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
     private StoredMember Locate(Expression place)
     {
         var member = new Places(lambda, root with { IsNegated = IsNegated }).Locate(place);
+        if (IsExact) return Compared(member);
         foreach (var step in member.Steps.Where(step => step.IgnoresCase)) Check(step, NameCheck.Operator, true);
         if (!IsStrict || member.Steps is not [var first, ..]) return member;
         _restsOnDefaults |= !first.Default().IsBsonNull;
         if (first.CheckComputed() is { } check) Checks["$or"] = check["$or"];
         return member;
+    }
+
+    private StoredMember Compared(StoredMember member)
+    {
+        var compared = member.Compared;
+        if (compared.IsTimeField) Check(member, TypeCheck.Operator, new BsonDocument());
+        return compared;
     }
 
     private BsonDocument ChecksOf(string path) => Checks.GetValue(path, new BsonDocument()).AsBsonDocument;
@@ -159,7 +173,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         var member = Locate(place);
         if (value is null) return Always(false);
         var bound = Store(member, place, [value])[0];
-        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly;
+        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly || member.IsTimeField;
         if (!isOrdered || member.HasOwnConverter) throw Refuse(place, "its stored form does not have the order of its values");
         var condition = new BsonDocument((isBelow ? "$lt" : "$gt") + (isStrict ? "" : "e"), bound);
         return member.Has(condition.Add("$gte", double.NegativeInfinity, isBelow && value is double or float)); // leaves out NaN
@@ -184,7 +198,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
             case ("Equals", [var left, var right]): return Compare(left, Equal, right);
             case ("Contains", [var values, var place]) when IsConstant(values): return IsOneOf(place, ValuesOf(Unwrap(values)));
             case ("Contains", [var list, var value]):
-                return Any(list, element => element.IsAnyOf(Store(element, list, [ValueOf(value)])));
+                return Any(list, element => Compared(element).IsAnyOf(Store(element.Compared, list, [ValueOf(value)])));
             case ("ContainsKey", [var map, var key]) when Locate(map).Item(ValueOf(key)) is { } entry: return entry.Has("$exists", true);
             case ("Any", [var list]): return Any(list, _ => []);
             case ("Any" or "Exists", [var list, LambdaExpression test]): return Any(list, element => Inner(test, element));

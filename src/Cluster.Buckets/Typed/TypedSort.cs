@@ -11,10 +11,10 @@ internal static class TypedSort
         ArgumentNullException.ThrowIfNull(key);
         var root = query.Class?.Contracts.MapOf(key.Parameters[0].Type).Root
             ?? throw BucketException.Invalid("a typed sort needs a query from Where; for all objects, use Where<T>(_ => true)");
-        var member = new Places(key, root).Find(key.Body);
+        var member = new Places(key, root).Find(key.Body)?.Compared;
         (string Field, BsonArray? IfMissing) sort = member is not null && KeepsOrder(member)
             ? (member.Path, member.Id is not null || member.HasFallback ? TypedComputation.Stored(member) : null)
-            : ($"(computed{query.Sort?.Length})", new TypedComputation(key, root).Of(key.Body)); // no document has that field
+            : ($"(computed{query.Sort?.Length})", Computed(key, root)); // no document has that field
         return query with
         {
             Sort = $"{query.Sort}{(query.Sort is null ? "" : ",")}{(isDescending ? "-" : "")}{sort.Field}",
@@ -24,8 +24,18 @@ internal static class TypedSort
         };
     }
 
+    /// <summary>A computed date has whole milliseconds as a result, so a collection sorts by its ticks.</summary>
+    private static BsonArray Computed(LambdaExpression key, StoredMember root)
+    {
+        var program = new TypedComputation(key, root).Of(key.Body);
+        return root.Contracts.Mapping.IsExact && TypedComputation.NameOf(key.Body.Type) == nameof(DateTime) ? ["ticks", program] : program;
+    }
+
     private static bool KeepsOrder(StoredMember member)
     {
+        // The key of a dictionary may look like the syntax of a sort.
+        if (member.Contracts.Mapping.IsExact && !member.Path.All(c => char.IsLetterOrDigit(c) || c is '.' or '_')) return false;
+        if (member.IsTimeField) return true;
         if (member.HasOwnConverter || member.MayBeObjectId || member.Path is ['-', ..] || member.Path.Contains(',')) return false;
         if (member.Type == typeof(string)) return true;
         if (member.ValueType != typeof(TimeOnly) && TypedComputation.NameOf(member.Type) is null) return false;

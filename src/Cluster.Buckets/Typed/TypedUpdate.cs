@@ -99,6 +99,9 @@ internal sealed class TypedUpdate(StoredMember root)
         var list = List(place);
         bool isSet = list.Type.GetInterfaces().Append(list.Type)
             .Any(type => type.Name is "ISet`1" or "IReadOnlySet`1" or "IImmutableSet`1");
+        if (isSet && root.Contracts.Mapping.IsExact
+            && list.Element() is { Kind: not JsonTypeInfoKind.None } or { Compared.IsTimeField: true })
+            throw Refuse(place.Body, "only the application can tell whether the set has that element; set the whole set");
         var (name, added) = (isSet ? "$addToSet" : "$push", list.Element().Store(items.Cast<object?>(), isWritten: true));
         if (DocumentUpdate.Child(_update.GetValue(name, null), list.Path) is { } earlier)
         {
@@ -113,7 +116,11 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var list = List(place);
         if (list.Element().Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
-        Put("$pullAll", list, list.Element().Store(items.Cast<object?>()));
+        var element = list.Element().Compared;
+        var values = element.Store(items.Cast<object?>());
+        if (!element.IsTimeField) Put("$pullAll", list, values);
+        else if (values.Contains(BsonNull.Value)) throw Refuse(place.Body, "null cannot be removed from a list of dates; set the list");
+        else Put("$pull", list, new BsonDocument(element.Name, new BsonDocument("$in", values)));
     }
 
     public BsonDocument Close()
@@ -172,7 +179,7 @@ internal sealed class TypedUpdate(StoredMember root)
     private StoredMember Target(LambdaExpression place, bool readsOld)
     {
         var member = new Places(place, root).Locate(place.Body);
-        if (member.Steps is [] or [{ Id.IsKey: true }, ..]) throw Refuse(place.Body, "an update cannot change the id");
+        if (member.Steps is [] or [{ Id.IsKey: true } or { IsKey: true }, ..]) throw Refuse(place.Body, "an update cannot change the id");
         foreach (var step in member.Steps.SkipLast(readsOld ? 0 : 1)) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
         _changed.Add(member);
         return member;

@@ -87,7 +87,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
             BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
             BucketError.Denied => Status403Forbidden,
             BucketError.UnexpectedCount when BucketRequest.NeedsDocument(context) => Status412PreconditionFailed,
-            BucketError.DuplicateKey or BucketError.UnexpectedCount => Status409Conflict,
+            BucketError.DuplicateKey or BucketError.UnexpectedCount or BucketError.Conflict => Status409Conflict,
             BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
             _ => Status503ServiceUnavailable,
         }, error),
@@ -176,6 +176,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         var (write, mayCreate, steps) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
         if (steps.Contains(ClusterMapping.ConvertStep)) Require(FeatureLevels.ClusterState, "a conversion");
+        if (request.UsesCollections) Require(FeatureLevels.DocumentCollections, "a collection");
         if (write.Request is not null) Require(FeatureLevels.PeerRequests, $"a write with a {RequestStamp.Parameter}");
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
         if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);

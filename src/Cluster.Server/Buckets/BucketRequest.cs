@@ -69,6 +69,9 @@ internal sealed class BucketRequest
     /// <summary>Set by <see cref="Parse"/>.</summary>
     public JsonForm Form { get; private set; }
 
+    /// <summary>Set by <see cref="ParseWrite"/>.</summary>
+    public bool UsesCollections { get; private set; }
+
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
     public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
@@ -90,13 +93,17 @@ internal sealed class BucketRequest
         var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
         arguments.Remove(RequestStamp.Parameter);
         var run = BucketCommands.ParseWrite(Command, arguments);
-        var write = new BucketWrite(NeedsDocument(_context) ? open => run(WithDocument(open)) : run, stamp, _context.RequestAborted);
+        UsesCollections = CollectionCommands.AreUsedBy(arguments);
+        string? collection = new BucketArguments(arguments).Collection();
+        var write = new BucketWrite(
+            NeedsDocument(_context) ? open => run(WithDocument(open, collection)) : run, stamp, _context.RequestAborted);
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
         // A receipt needs a bucket.
         return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
     }
 
-    private BucketTransaction WithDocument(BucketTransaction open) => open.Find<byte[]>(BucketQuery.ById(IdOf(_id)).Filter) is []
+    private BucketTransaction WithDocument(BucketTransaction open, string? collection) =>
+        open.Find<byte[]>(new BucketQuery(BucketQuery.ById(IdOf(_id)).Filter) { Collection = collection }) is []
         ? throw new BucketException(BucketError.UnexpectedCount, "If-Match needs a document, and none has that _id")
         : open;
 

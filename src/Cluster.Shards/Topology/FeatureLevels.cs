@@ -41,4 +41,7 @@ public static class FeatureLevels
 
     /// <summary>Voters endorse the reads that they forward. A lease is announced, and returns after a failed transfer.</summary>
     public const int FastReads = 9;
+
+    /// <summary>A bucket may hold collections of documents.</summary>
+    public const int DocumentCollections = 9;
 }

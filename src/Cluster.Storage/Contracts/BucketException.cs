@@ -52,6 +52,9 @@ public enum BucketError
 
     /// <summary>The time in a request's id is outside the span of which the bucket has receipts.</summary>
     StaleRequest,
+
+    /// <summary>A write needs a document as it was read, but it was changed or deleted since. Nothing was written.</summary>
+    Conflict,
 }
 
 public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)
@@ -71,7 +74,8 @@ public sealed class BucketException(BucketError error, string message, Exception
     internal long? BucketTime { get; init; }
 
     /// <summary>A write was refused for what it asks, so its receipt keeps that answer.</summary>
-    internal bool IsFinal => Error is BucketError.InvalidInput or BucketError.DuplicateKey or BucketError.UnexpectedCount;
+    internal bool IsFinal =>
+        Error is BucketError.InvalidInput or BucketError.DuplicateKey or BucketError.UnexpectedCount or BucketError.Conflict;
 
     internal static BucketException Invalid(string message) => new(BucketError.InvalidInput, message);
 

@@ -1,0 +1,158 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Commands;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Collections;
+
+/// <summary>
+/// Copies the documents of a bucket into staged collections, which no reader sees. One last write publishes those and removes the old
+/// documents, unless these have changed. A crash before it leaves the bucket's documents as they were, beside staged collections that the
+/// next conversion removes.
+/// </summary>
+/// <param name="status">The bucket's, before its documents are read.</param>
+internal sealed class BucketConversion(
+    IBucketChannel channel, BucketStatus status, JsonSerializerOptions? json, Func<BsonDocument, Type> typeOf,
+    Func<Type, CollectionHandle> collectionOf)
+{
+    private const int BytesPerStep = 2 << 20;
+
+    /// <summary>These contracts load whatever any release has stored.</summary>
+    private readonly Contracts _old = new(json ?? JsonSerializerOptions.Web, new(BucketMapping.Version2, IsNative: true));
+
+    private readonly string _prefix = $"{CollectionList.StagedMark}{Guid.NewGuid():N}";
+    private readonly Dictionary<Type, Target> _targets = [];
+    private int _waitingBytes;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        if (status.Indexes.FirstOrDefault(index => index.ExpireAfterSeconds is not null) is { } expiring)
+            throw BucketException.Invalid($"documents expire by {expiring.Fields}, but a collection has no expiry; end it first");
+        try
+        {
+            // Numbers are generated last, so that none takes the id of a later document.
+            if (await CopyAsync(withIds: true, cancellation).ConfigureAwait(false) > 0)
+                await CopyAsync(withIds: false, cancellation).ConfigureAwait(false);
+            foreach (var index in _targets.Values.SelectMany(IndexesOf)) await index.RunAsync(channel, cancellation).ConfigureAwait(false);
+            var counts = new BsonDocument(_targets.Values.Select(target => new BsonElement(target.Name, target.Count)));
+            await EndAsync(new() { ["after"] = status.LastChange, ["counts"] = counts }, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception) when (_targets.Count > 0)
+        {
+            // If this fails too, the first error is the one to report, and the next conversion removes what is left.
+            await EndAsync([], CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+
+    /// <summary>The place of a field of an old index in a type; null if the type has no such member.</summary>
+    private static StoredMember? PlaceOf(StoredMember owner, StoredMember old, string[] names)
+    {
+        if (names is not [var name, .. var rest]) return Places.Indexed(owner);
+        if (owner.Kind == JsonTypeInfoKind.Enumerable && old.Kind == owner.Kind) return PlaceOf(owner.Element(), old.Element(), names);
+        if (owner.Kind == JsonTypeInfoKind.Dictionary && old.Kind == owner.Kind) return PlaceOf(owner.Item(name)!, old.Element(), rest);
+        var before = old.Members.FirstOrDefault(member => member.Name == name || member.OtherName == name);
+        var after = owner.Members.FirstOrDefault(member => before is not null && NameOf(member) == NameOf(before));
+        return after is null ? null : PlaceOf(after, before!, rest);
+
+        static string? NameOf(StoredMember member) => MemberRules.NameOf(member.Property!);
+    }
+
+    private Task EndAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        CollectionWrite.CommitAsync(channel, [new(CollectionCommands.EndConversion, arguments.Add("prefix", _prefix))], cancellation);
+
+    /// <summary>Copies the documents that have an id, or those that get a number. Returns how many it has left out.</summary>
+    private async Task<long> CopyAsync(bool withIds, CancellationToken cancellation)
+    {
+        long leftOut = 0;
+        await foreach (byte[] bson in channel.ReadAsync("find", [], cancellation).ConfigureAwait(false))
+        {
+            var (target, document) = Convert(bson);
+            if (document.Contains(RawBson.IdName) != withIds)
+            {
+                leftOut++;
+                continue;
+            }
+
+            target.Waiting.Add(document);
+            _waitingBytes += bson.Length;
+            if (_waitingBytes >= BytesPerStep) await SendAsync(cancellation).ConfigureAwait(false);
+        }
+
+        await SendAsync(cancellation).ConfigureAwait(false);
+        return leftOut;
+    }
+
+    private async Task SendAsync(CancellationToken cancellation)
+    {
+        foreach (var target in _targets.Values.Where(target => target.Waiting.Count > 0))
+        {
+            var arguments = new BsonDocument("documents", new BsonArray(target.Waiting)).Add("idMax", target.Staged.Form.Key?.NumberMax);
+            await target.Staged.Write("insert", arguments).RunAsync(channel, cancellation).ConfigureAwait(false);
+            target.Count += target.Waiting.Count;
+            target.Waiting.Clear();
+        }
+
+        _waitingBytes = 0;
+    }
+
+    private (Target Target, BsonDocument Document) Convert(byte[] bson)
+    {
+        var stored = RawBson.Decode(bson);
+        var oldId = stored[RawBson.IdName];
+        var type = typeOf(RawBson.Decode(bson)) ?? throw BucketException.Invalid($"the document {oldId} needs a type");
+        if (!_targets.TryGetValue(type, out var target)) _targets[type] = target = new Target(collectionOf(type), _prefix);
+        var form = target.Staged.Form;
+        object value = ObjectForm.Checked(
+            () => $"the document {oldId} does not load as a {type.Name}", () => _old.MapOf(type).Read(bson, out _));
+        var id = IdOf(form, value, oldId);
+        var document = form.Write(value);
+        new UnknownFields(ObjectForm.Contracts, isConversion: true).Collect(value, stored).Restore(value, document);
+        document.Remove(RawBson.IdName);
+        if (id is not null) document.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        return (target, document);
+    }
+
+    /// <summary>The object's id replaces a generated _id. One that the application has chosen stays. Null asks for a number.</summary>
+    private static BsonValue? IdOf(ObjectForm form, object value, BsonValue oldId)
+    {
+        if (form.Key is not { } key) return oldId;
+        if (!key.IsUnset(value))
+        {
+            var own = form.StoreId(key.Get(value)!);
+            if (oldId.IsObjectId || own.Equals(form.StoreId(form.LoadId(oldId)))) return own;
+            throw BucketException.Invalid($"an object has the id {own}, but the _id {oldId}; a collection keeps only one");
+        }
+
+        if (!oldId.IsObjectId || key.Type == typeof(string) || key.Type == typeof(ObjectId)) return form.StoreId(form.LoadId(oldId));
+        if (key.NumberMax is not null) return null;
+        return form.StoreId(key.Generate() ?? throw BucketException.Invalid($"the document {oldId} has no id of its type"));
+    }
+
+    /// <summary>A collection gets each index of the bucket whose fields are all members of its type.</summary>
+    private IEnumerable<CollectionWrite> IndexesOf(Target target)
+    {
+        var map = target.Staged.Form.Map;
+        foreach (var index in status.Indexes.Where(index => index.Fields != RawBson.IdName))
+        {
+            var fields = OrderedField.ReadList(index.Fields).Select(field => field.Path.Text == RawBson.IdName ? $"{field}"
+                : PlaceOf(map.Root, _old.MapOf(map.Type).Root, field.Path.Names) is { } place
+                    ? (field.IsDescending ? "-" : "") + place.FullPath
+                    : null).ToList();
+            if (fields.Contains(null)) continue;
+            yield return target.Staged.Write("index", new() { ["fields"] = string.Join(',', fields), ["unique"] = index.Unique });
+        }
+    }
+
+    private sealed class Target(CollectionHandle collection, string prefix)
+    {
+        public string Name => collection.Name;
+
+        public CollectionHandle Staged { get; } = collection with { Name = prefix + collection.Name };
+
+        public List<BsonDocument> Waiting { get; } = [];
+
+        public long Count { get; set; }
+    }
+}

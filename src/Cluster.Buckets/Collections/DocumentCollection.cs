@@ -1,0 +1,98 @@
+using System.Linq.Expressions;
+using Cluster.Buckets.Collections;
+using Cluster.Buckets.Commands;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>The objects of one type, with their own ids, indexes and changes. As a query, it selects all of them. Thread-safe.</summary>
+public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
+{
+    internal DocumentCollection(CollectionHandle handle) : base(handle, QuerySteps.None)
+    {
+    }
+
+    public string Name => Handle.Name;
+
+    /// <summary>An object whose id is 0, null or empty gets one. An id that is taken fails with DuplicateKey.</summary>
+    public Task InsertAsync(T document, CancellationToken cancellation = default) => InsertManyAsync([document], cancellation);
+
+    /// <summary>Inserts all objects or none.</summary>
+    public async Task InsertManyAsync(IEnumerable<T> documents, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(documents);
+        await RunAsync(Handle.Insert(documents), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Null if no object has that id.</summary>
+    public Task<T?> GetAsync(object id, CancellationToken cancellation = default) =>
+        FindAsync(Handle.ById(id), cancellation).SingleOrDefaultAsync(cancellation).AsTask();
+
+    /// <summary>The object with its version, which a later write can require. Null if no object has that id.</summary>
+    public async Task<Versioned<T>?> GetVersionedAsync(object id, CancellationToken cancellation = default)
+    {
+        if (await Handle.ReadOneAsync("find", Handle.ById(id).Add("versions", true), cancellation).ConfigureAwait(false) is not { } bson)
+            return null;
+        var reply = RawBson.Decode(bson);
+        return new((T)Handle.Form.Read(RawBson.Encode(reply["document"].AsBsonDocument)), reply["version"].AsString);
+    }
+
+    /// <summary>Replaces the whole document with the object's id. Fails with <see cref="BucketError.Conflict"/> if there is none.</summary>
+    /// <param name="ifVersion">Fail in the same way unless the document still has this version.</param>
+    public async Task ReplaceAsync(T document, string? ifVersion = null, CancellationToken cancellation = default) =>
+        await RunAsync(Handle.Replace(document, ifVersion), cancellation).ConfigureAwait(false);
+
+    /// <summary>Replaces the document with the object's id. Without one, it inserts the object. Returns whether it inserted.</summary>
+    public async Task<bool> UpsertAsync(T document, CancellationToken cancellation = default) =>
+        !(await RunAsync(Handle.Upsert(document), cancellation).ConfigureAwait(false)).GetValue("existed", false).AsBoolean;
+
+    /// <summary>Returns whether the object existed.</summary>
+    /// <param name="ifVersion">Fail with <see cref="BucketError.Conflict"/> unless the document still has this version.</param>
+    public async Task<bool> DeleteAsync(object id, string? ifVersion = null, CancellationToken cancellation = default) =>
+        (await RunAsync(Handle.Delete(id, ifVersion), cancellation).ConfigureAwait(false))["deleted"].ToInt64() > 0;
+
+    /// <summary>Reserves a number, for an object that others must refer to before it is inserted.</summary>
+    public async Task<long> NextIdAsync(CancellationToken cancellation = default)
+    {
+        if (Handle.Form.RequiredKey.NumberMax is null) throw BucketException.Invalid($"the id of {typeof(T).Name} is no int or long");
+        var replies = await CollectionWrite.CommitAsync(Handle.Channel, [Handle.Write(CollectionCommands.NextId, [])], cancellation)
+            .ConfigureAwait(false);
+        return replies[0]["id"].ToInt64();
+    }
+
+    /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
+    /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
+    /// <param name="unique">Refuse two objects with equal values. As in SQL, a null equals nothing.</param>
+    public async Task<bool> EnsureIndexAsync(
+        Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default) =>
+        (await RunAsync(Handle.Write("index", Fields(members).Add("unique", unique)), cancellation).ConfigureAwait(false))["created"]
+            .AsBoolean;
+
+    /// <summary>Returns whether the index existed.</summary>
+    public async Task<bool> DropIndexAsync(Expression<Func<T, object?>> members, CancellationToken cancellation = default) =>
+        (await RunAsync(Handle.Write("drop-index", Fields(members)), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
+
+    /// <summary>Removes all objects, indexes and changes. Their ids are not used again. Returns whether the collection existed.</summary>
+    public async Task<bool> DropAsync(CancellationToken cancellation = default) =>
+        (await RunAsync(Handle.Write(CollectionCommands.Drop, []), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
+
+    /// <summary>The position after the newest change.</summary>
+    public async Task<ChangeCursor> GetChangeCursorAsync(CancellationToken cancellation = default) =>
+        await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is { } status
+            ? BucketCommands.Replies.Decode<BucketStatus>(status).ChangeCursor
+            : default;
+
+    /// <summary>Streams the changes after a cursor. Fails with <see cref="BucketError.ChangeGap"/> if some are not retained.</summary>
+    public IAsyncEnumerable<DocumentChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default) =>
+        Handle.Channel.WatchAsync(Name, after, cancellation)
+            .Select(change => new DocumentChange(change.Cursor, change.Kind, Handle.Form.LoadId(change.Id)));
+
+    private Task<BsonDocument> RunAsync(CollectionWrite write, CancellationToken cancellation) =>
+        write.RunAsync(Handle.Channel, cancellation);
+
+    private BsonDocument Fields(Expression<Func<T, object?>> members)
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        return new("fields", string.Join(',', new Places(members, Handle.Form.Map.Root).PathsOf(members.Body)));
+    }
+}

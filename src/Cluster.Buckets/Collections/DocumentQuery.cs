@@ -1,0 +1,145 @@
+using System.Linq.Expressions;
+using System.Text.Json.Serialization.Metadata;
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Collections;
+using Cluster.Buckets.Commands;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets;
+
+/// <summary>
+/// Some objects of one collection. It is immutable, and runs when a method with Async is called. It selects what LINQ would select from
+/// the loaded objects, or fails with <see cref="BucketError.InvalidInput"/>. Strings compare and sort as ordinal.
+/// </summary>
+public class DocumentQuery<T> where T : class
+{
+    private readonly QuerySteps _steps;
+
+    internal DocumentQuery(CollectionHandle handle, QuerySteps steps)
+    {
+        Handle = handle;
+        _steps = steps;
+    }
+
+    internal CollectionHandle Handle { get; }
+
+    private ClassMap Map => Handle.Form.Map;
+
+    public DocumentQuery<T> Where(Expression<Func<T, bool>> filter) => new(Handle, _steps.Where(filter));
+
+    /// <summary>Objects with equal keys come in no particular order, as do those of a query without a sort.</summary>
+    public DocumentQuery<T> OrderBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, false, isFirst: true));
+
+    public DocumentQuery<T> OrderByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, true, isFirst: true));
+
+    public DocumentQuery<T> ThenBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, false, isFirst: false));
+
+    public DocumentQuery<T> ThenByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, true, isFirst: false));
+
+    public DocumentQuery<T> Skip(int count) => new(Handle, _steps.Skip(count));
+
+    public DocumentQuery<T> Take(int count) => new(Handle, _steps.Take(count));
+
+    /// <summary>Streams the matches of one committed state. The collection may be written meanwhile.</summary>
+    public IAsyncEnumerable<T> AsAsyncEnumerable() => FindAsync(Arguments(_steps), CancellationToken.None);
+
+    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) =>
+        FindAsync(Arguments(_steps), cancellation).ToListAsync(cancellation).AsTask();
+
+    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) =>
+        FindAsync(Arguments(_steps.Take(1)), cancellation).SingleOrDefaultAsync(cancellation).AsTask();
+
+    public async Task<long> CountAsync(CancellationToken cancellation = default)
+    {
+        byte[]? reply = await Handle.ReadOneAsync("count", Arguments(_steps with { Order = [] }), cancellation).ConfigureAwait(false);
+        return reply is null ? 0 : RawBson.Decode(reply)["count"].ToInt64();
+    }
+
+    public async Task<bool> AnyAsync(CancellationToken cancellation = default) =>
+        await Take(1).CountAsync(cancellation).ConfigureAwait(false) > 0;
+
+    /// <summary>The different values of a member that has a single value, in no particular order.</summary>
+    public async Task<List<TValue>> DistinctAsync<TValue>(Expression<Func<T, TValue>> member, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(member);
+        if (_steps.IsCut) throw BucketException.Invalid("DistinctAsync cannot follow Skip or Take");
+        var place = new Places(member, Map.Root).Locate(member.Body);
+        if (place.Kind != JsonTypeInfoKind.None || place.HasOwnConverter || place.Type != typeof(TValue)
+            || (TypedComputation.NameOf(place.Type) is null && place.ValueType != typeof(TimeOnly)))
+            throw ExpressionValues.Refuse(member.Body, "expected a member with a number, a string, a date or another single value");
+        var query = (_steps with { Order = [] }).Translate(Map);
+
+        // Documents that lack the member come first. One that is saved between the two reads is then seen by the second.
+        var values = await ReadDefaultsAsync(query, member, place, cancellation).ConfigureAwait(false);
+        var arguments = CommandArguments.Query(query).Add("field", place.Path);
+        if (await Handle.ReadOneAsync("distinct", arguments, cancellation).ConfigureAwait(false) is not { } reply) return values;
+        foreach (var stored in RawBson.Decode(reply)["values"].AsBsonArray)
+        {
+            values.Add((TValue)ObjectForm.Checked(
+                () => $"a value of {place.Path} does not load", () => ObjectForm.Contracts.Load(place.Type, null, stored))!);
+        }
+
+        return [.. values.Distinct()];
+    }
+
+    /// <summary>Runs the query and reports which index has answered it.</summary>
+    public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default) =>
+        await Handle.ReadOneAsync("explain", Arguments(_steps), cancellation).ConfigureAwait(false) is { } reply
+            ? BucketCommands.Replies.Decode<QueryPlan>(reply)
+            : new QueryPlan("scan", [], false, 0, 0);
+
+    /// <summary>Changes the named members of every match, in one transaction. Returns the number of matches.</summary>
+    public async Task<long> UpdateAllAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default) =>
+        (await Update(update, expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["matched"].ToInt64();
+
+    /// <summary>Changes the first match, and returns it as it is now. Null if nothing matches.</summary>
+    public async Task<T?> UpdateFirstAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default)
+    {
+        var write = Handle.Write("find-and-modify", Arguments(_steps).Add("update", Translate(update)).Add("new", true));
+        var reply = await write.RunAsync(Handle.Channel, cancellation).ConfigureAwait(false);
+        return reply["document"] is BsonDocument document ? (T)Handle.Form.Read(RawBson.Encode(document)) : null;
+    }
+
+    /// <summary>Deletes every match, in one transaction. Returns their number.</summary>
+    public async Task<long> DeleteAllAsync(CancellationToken cancellation = default) =>
+        (await Delete(expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["deleted"].ToInt64();
+
+    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) =>
+        Handle.Write("update", Arguments(_steps).Add("update", Translate(update)).Add("expect", expect));
+
+    internal CollectionWrite Delete(long? expect) => Handle.Write("delete", Arguments(_steps).Add("expect", expect));
+
+    private protected IAsyncEnumerable<T> FindAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        Handle.ReadAsync("find", arguments, cancellation).Select(bson => (T)Handle.Form.Read(bson));
+
+    private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Map));
+
+    private BsonDocument Translate(Action<UpdateBuilder<T>> fill)
+    {
+        ArgumentNullException.ThrowIfNull(fill, "update");
+        return ObjectForm.Checked(() => "a value of the update cannot be saved", () =>
+        {
+            var update = new TypedUpdate(Map.Root);
+            fill(new UpdateBuilder<T>(update));
+            return update.Close() is { ElementCount: > 0 } steps ? steps : throw BucketException.Invalid("the update names no member");
+        });
+    }
+
+    /// <summary>The values with which the member loads in matches that lack a part of its path.</summary>
+    private async Task<List<TValue>> ReadDefaultsAsync<TValue>(
+        BucketQuery query, Expression<Func<T, TValue>> member, StoredMember place, CancellationToken cancellation)
+    {
+        var values = new List<TValue>();
+        foreach (var step in place.Steps.Where(step => !step.IsKey))
+        {
+            var lacking = query.And(MemberConditions.Lacks(step, place)) with { Limit = 1 };
+            if (await Handle.ReadOneAsync("find", CommandArguments.Query(lacking), cancellation).ConfigureAwait(false) is not { } bson)
+                continue;
+            var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));
+            if (stored.IsBsonNull && default(TValue) is not null) throw ExpressionValues.Refuse(member.Body, "an object lacks it");
+            values.Add((TValue)ObjectForm.Contracts.Load(place.Type, null, stored)!);
+        }
+
+        return values;
+    }
+}

@@ -1,0 +1,107 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Collections;
+
+/// <summary>Turns the objects of one type into the documents of a collection, and back. It remembers nothing of either.</summary>
+internal sealed class ObjectForm
+{
+    public static readonly Contracts Contracts =
+        new(ExactConverters.Options(), new Mapping(BucketMapping.Version3, IsNative: true) { IsExact = true });
+
+    private readonly byte[] _keyName;
+    private readonly StoredMember? _storedKey;
+
+    public ObjectForm(Type type)
+    {
+        Map = Contracts.MapOf(type);
+        if (!Map.IsModel) throw BucketException.Invalid($"a collection needs a class or record with members, not {type.Name}");
+        if (Key is null && type.GetMember("Id", MemberTypes.Property, BindingFlags.Instance | BindingFlags.Public) is not [])
+            throw BucketException.Invalid($"{type.Name}.Id is not stored; give it a setter, or mark another member with [Key]");
+        _keyName = Encoding.UTF8.GetBytes(Key?.Name ?? RawBson.IdName);
+        _storedKey = Map.Root.Members.FirstOrDefault(member => member.IsKey);
+        if (_storedKey?.Compared.IsTimeField == true)
+            throw BucketException.Invalid($"the id of {type.Name} cannot be a {Key!.Type.Name}; give that member a unique index instead");
+    }
+
+    public ClassMap Map { get; }
+
+    public KeyMember? Key => Map.Key;
+
+    public KeyMember RequiredKey => Key ?? throw BucketException.Invalid($"{Map.Type.Name} has no id; give it a member Id");
+
+    /// <summary>Runs the serializer, whose errors become those of a bucket.</summary>
+    public static TResult Checked<TResult>(Func<string> describe, Func<TResult> serialize)
+    {
+        try
+        {
+            return serialize();
+        }
+        catch (Exception e) when (e is JsonException or NotSupportedException)
+        {
+            string place = e is JsonException { Path: ['$', _, ..] path } && !e.Message.Contains(path) ? $" (at {path[1..]})" : "";
+            throw new BucketException(BucketError.InvalidInput, $"{describe()}: {e.Message}{place}", e);
+        }
+    }
+
+    /// <summary>The document, with the object's id as it is.</summary>
+    public BsonDocument Write(object value)
+    {
+        ArgumentNullException.ThrowIfNull(value, "document");
+        var document = Checked(
+            () => $"a {Map.Type.Name} cannot be saved", () => Contracts.Write(value, Contracts.Writing.GetTypeInfo(Map.Type)));
+        if (Key is null) return document;
+        var id = document[Key.Name];
+        document.Remove(Key.Name);
+        document.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        return document;
+    }
+
+    public object Read(byte[] bson) => Checked(
+        () => $"the document {JsonText.Of(RawBson.IdOf(bson))} does not load as a {Map.Type.Name}",
+        () => Contracts.Read(WithOwnIdName(bson), Map.Type)!);
+
+    /// <summary>The _id for a value of the id member. A number may have another size.</summary>
+    public BsonValue StoreId(object id)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        var type = RequiredKey.Type;
+        object? narrow = id;
+        if (!type.IsInstanceOfType(id) && !(id.GetType().IsPrimitive && type.IsPrimitive && ExpressionValues.TryNarrow(ref narrow, type)))
+            throw BucketException.Invalid($"the ids of {Map.Type.Name} have the type {type.Name}, but {id} is a {id.GetType().Name}");
+        return Checked(() => "the id cannot be stored", () => _storedKey!.Store([narrow])[0]);
+    }
+
+    /// <summary>An _id as the id member has it, or as a plain value if there is none.</summary>
+    public object LoadId(BsonValue id) => Key is null
+        ? BsonTypeMapper.MapToDotNetValue(id)
+        : Checked(() => $"the id {id} does not load", () => Contracts.Load(Key.Type, Key.Property.CustomConverter, id)!);
+
+    private static void Append(ArrayBufferWriter<byte> target, RawValue value, ReadOnlySpan<byte> name)
+    {
+        target.Write([(byte)value.Type]);
+        target.Write(name);
+        target.Write([(byte)0]);
+        target.Write(value.Bytes);
+    }
+
+    private byte[] WithOwnIdName(byte[] bson)
+    {
+        var target = new ArrayBufferWriter<byte>(bson.Length + _keyName.Length);
+        target.Write(bson.AsSpan(0, sizeof(int)));
+        foreach (var element in RawValue.Document(bson))
+        {
+            bool isId = element.Name.SequenceEqual("_id"u8);
+            if (isId && Key is not null) Append(target, element, _keyName);
+            else if (!isId && !element.Name.SequenceEqual(_keyName)) Append(target, element, element.Name);
+        }
+
+        byte[] renamed = [.. target.WrittenSpan, 0];
+        BinaryPrimitives.WriteInt32LittleEndian(renamed, renamed.Length);
+        return renamed;
+    }
+}

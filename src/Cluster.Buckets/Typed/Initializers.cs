@@ -1,0 +1,90 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Reflection;
+using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>
+/// Finds the value with which a member of a collection's object loads if its document is older than the member. It creates objects for
+/// each query, because an initializer may read the clock.
+/// </summary>
+internal static class Initializers
+{
+    /// <summary>The stored form. It is unknown if it depends on the object's other values or on its subclass.</summary>
+    public static BsonValue DefaultOf(StoredMember member)
+    {
+        var owner = member.Parent!.Contract;
+        var kinds = (owner.PolymorphismOptions?.DerivedTypes.Select(kind => owner.Options.GetTypeInfo(kind.DerivedType)) ?? [])
+            .Append(owner).Where(kind => !kind.Type.IsAbstract).ToList();
+        if (kinds is [] || Probe(member, kinds[0], 1) is not { } first) return Unknown(member);
+        if (kinds is [{ CreateObject: not null }]) return first;
+        if (kinds.TrueForAll(kind => Probe(member, kind, 1) == first && Probe(member, kind, 2) == first)) return first;
+        bool variesByItself = Probe(member, kinds[0], 1) != first;
+        return variesByItself ? first : Unknown(member);
+    }
+
+    /// <summary>An unknown default travels as code, which no object has, with the reason to refuse a document that needs it.</summary>
+    public static bool IsUnknown(BsonValue value, [NotNullWhen(true)] out string? reason)
+    {
+        reason = (value as BsonJavaScript)?.Code;
+        return reason is not null;
+    }
+
+    /// <summary>A set or dictionary without a setter loads with the comparer of its initializer, which no filter has.</summary>
+    public static bool KeepsOwnComparer(StoredMember member)
+    {
+        if (member.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Object
+            || member.Property!.AttributeProvider is PropertyInfo { CanWrite: true } or FieldInfo { IsInitOnly: false })
+            return false;
+        return TryGet(member, member.Parent!.Contract, 1, out object? value) && value is not null
+            && !ExpressionValues.HasUsualComparer(value);
+    }
+
+    private static BsonJavaScript Unknown(StoredMember member) =>
+        new($"a document lacks {member.Name}, whose initializer depends on the rest of the object; load and save the older objects");
+
+    private static BsonValue? Probe(StoredMember member, JsonTypeInfo kind, int sample) =>
+        TryGet(member, kind, sample, out object? value) ? member.TryStore(() => value) : null;
+
+    private static bool TryGet(StoredMember member, JsonTypeInfo kind, int sample, out object? value)
+    {
+        var own = kind.Properties.FirstOrDefault(other => other.Name == member.Property!.Name)?.AssociatedParameter;
+        try
+        {
+            object? owner = kind.CreateObject?.Invoke() ?? (kind.ConstructorAttributeProvider is ConstructorInfo constructor
+                ? constructor.Invoke(Array.ConvertAll(constructor.GetParameters(), ArgumentFor))
+                : null);
+            value = owner is null ? null : member.Property!.Get!(owner);
+            return owner is not null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            value = null; // The application's constructor or getter refuses these values, in whichever way it likes.
+            return false;
+        }
+
+        object? ArgumentFor(ParameterInfo parameter) => parameter.Position != own?.Position
+            ? SampleOf(Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType, sample)
+            : parameter.HasDefaultValue ? Type.Missing : null;
+    }
+
+    private static object? SampleOf(Type type, int sample) => type switch
+    {
+        _ when type == typeof(string) => new string((char)('a' + sample), sample),
+        _ when type == typeof(bool) => sample == 1,
+        _ when type == typeof(Guid) => new Guid(sample, 0, 0, new byte[8]),
+        _ when type == typeof(DateTime) => DateTime.UnixEpoch.AddDays(400 * sample),
+        _ when type == typeof(DateTimeOffset) => DateTimeOffset.UnixEpoch.AddDays(400 * sample),
+        _ when type == typeof(DateOnly) => DateOnly.FromDayNumber(400 * sample),
+        _ when type == typeof(TimeSpan) => TimeSpan.FromDays(sample),
+        { IsEnum: true } => Enum.ToObject(type, sample - 1),
+        { IsArray: true } => Array.CreateInstance(type.GetElementType()!, sample),
+        _ when Type.GetTypeCode(type) is >= TypeCode.Char and <= TypeCode.Decimal =>
+            Convert.ChangeType(sample, type, CultureInfo.InvariantCulture),
+        { IsInterface: true, GenericTypeArguments: [var item] } when type.IsAssignableFrom(item.MakeArrayType()) =>
+            Array.CreateInstance(item, sample),
+        _ => type.GetConstructor(Type.EmptyTypes)?.Invoke(null),
+    };
+}

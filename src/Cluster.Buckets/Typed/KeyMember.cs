@@ -1,0 +1,63 @@
+using System.ComponentModel.DataAnnotations;
+using System.Reflection;
+using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
+using MongoDB.Bson.Serialization.Attributes;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>The id of an object in a collection. Its document has it as _id, and under no other name.</summary>
+internal sealed class KeyMember(JsonPropertyInfo member)
+{
+    private const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    /// <summary>The name under which the serializer writes and reads it.</summary>
+    public string Name => member.Name;
+
+    public Type Type { get; } = Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType;
+
+    public JsonPropertyInfo Property => member;
+
+    /// <summary>The highest number that the collection may generate for it; null if it is no int or long.</summary>
+    public long? NumberMax => Type == typeof(int) ? int.MaxValue : Type == typeof(long) ? long.MaxValue : null;
+
+    public static KeyMember? Of(JsonTypeInfo type, Contracts contracts)
+    {
+        var stored = type.Properties.Where(member => !contracts.IsIgnored(member) && !MemberRules.IsComputed(member)).ToList();
+        var found = stored.Find(member => member.Name == RawBson.IdName) ?? stored.Find(IsMarked) ?? Named(_ => "Id")
+            ?? Named(own => $"{own.DeclaringType!.Name}Id");
+        return found is null ? null : new KeyMember(found);
+
+        JsonPropertyInfo? Named(Func<MemberInfo, string> name) => stored.FindLast(member =>
+            member.AttributeProvider is MemberInfo own && own.Name.Equals(name(own), StringComparison.OrdinalIgnoreCase));
+    }
+
+    public object? Get(object owner) => member.Get!(owner);
+
+    /// <summary>A nullable number has null for no id, so its 0 is an id.</summary>
+    public bool IsUnset(object owner) => Get(owner) switch
+    {
+        null or "" => true,
+        var id => member.PropertyType == Type && (id is 0 or 0L || id.Equals(Guid.Empty) || id.Equals(ObjectId.Empty)),
+    };
+
+    /// <summary>A new id that needs no request; null for a number, and for a type whose ids only the application can make.</summary>
+    public object? Generate() =>
+        Type == typeof(Guid) ? Guid.CreateVersion7()
+        : Type == typeof(string) ? $"{Guid.CreateVersion7()}"
+        : Type == typeof(ObjectId) ? ObjectId.GenerateNewId()
+        : null;
+
+    /// <summary>Null if the member has neither a setter nor a field of its own.</summary>
+    public Action<object, object?>? Setter => field ??= member.Set ?? member.AttributeProvider switch
+    {
+        FieldInfo own => own.SetValue,
+        PropertyInfo { CanWrite: true } own => own.SetValue,
+        PropertyInfo own when own.DeclaringType!.GetField($"<{own.Name}>k__BackingField", Any) is { } backing => backing.SetValue,
+        _ => null,
+    };
+
+    private static bool IsMarked(JsonPropertyInfo member) =>
+        MemberRules.AttributeOf<KeyAttribute>(member) is not null || MemberRules.AttributeOf<BsonIdAttribute>(member) is not null
+        || MemberRules.AttributeOf<BsonElementAttribute>(member)?.ElementName == RawBson.IdName;
+}

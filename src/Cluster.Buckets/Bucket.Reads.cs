@@ -12,21 +12,26 @@ public sealed partial class Bucket
 
     public BsonDocument? Get(BsonValue id) => Get<BsonDocument>(id);
 
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public T? Get<T>(BsonValue id) => Find<T>(BucketQuery.ById(id)).FirstOrDefault();
 
     public IEnumerable<BsonDocument> Find(BucketQuery? query = null) => Find<BsonDocument>(query);
 
     /// <summary>Streams the matches from the state in which the enumeration begins. The bucket may be written meanwhile.</summary>
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(Types.OfClass<T>(query)), default);
 
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     [OverloadResolutionPriority(-1)] // for a literal null
     public IEnumerable<T> Find<T>(Expression<Func<T, bool>> filter) => Find<T>(Where(filter));
 
     /// <summary>Translates a condition into this bucket's names and values, or throws <see cref="BucketError.InvalidInput"/>.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
 
     /// <summary>The stored path of a member, for sorts, indexes and updates.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
 
     public IAsyncEnumerable<BsonDocument> FindAsync(BucketQuery? query = null, CancellationToken cancellation = default) =>
@@ -49,10 +54,11 @@ public sealed partial class Bucket
 
     public long Count(BucketQuery? query = null, CancellationToken cancellation = default)
     {
-        if (query is not (null or { Filter.ElementCount: 0, Offset: 0, Limit: null, Hint: null }))
+        if (query is not (null or { Filter.ElementCount: 0, Offset: >= 0, Limit: null or >= 0, Hint: null }))
             return Explain(query with { Sort = null }, cancellation).Returned;
         using var snapshot = _pager.OpenSnapshot();
-        return CatalogOf(snapshot).Select(snapshot, query?.Collection).Counters.Documents;
+        long all = CatalogOf(snapshot).Select(snapshot, query?.Collection).Counters.Documents;
+        return Math.Clamp(all - (query?.Offset ?? 0), 0, query?.Limit ?? long.MaxValue);
     }
 
     /// <summary>The different values of a field in the matches, in ascending order. An array counts as its elements.</summary>
@@ -60,7 +66,8 @@ public sealed partial class Bucket
     {
         ArgumentNullException.ThrowIfNull(field);
         using var snapshot = _pager.OpenSnapshot();
-        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query), cancellation);
+        var compiled = new CompiledQuery(query) { DistinctField = query is { Pick: not null } or { Omit: not null } ? null : new(field) };
+        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), compiled, cancellation);
         return DistinctValues.Of(cursor, FieldPath.Parse(field));
     }
 

@@ -13,6 +13,7 @@ public sealed partial class Bucket
     public BsonValue Insert<T>(T document) => Write(transaction => transaction.Insert(document));
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public IReadOnlyList<BsonValue> InsertMany<T>(IEnumerable<T> documents) => Write(transaction => transaction.InsertMany(documents));
 
     /// <inheritdoc cref="BucketTransaction.Replace"/>
@@ -110,7 +111,11 @@ public sealed partial class Bucket
             _changeAtBegin = catalog.Writes;
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
             if (_options.CommitLog is null)
-                writer.Mapping = (Types.Mapping.IsStrict ? Types.Mapping : Typed.Mapping.Of(catalog, _options)).Mark;
+            {
+                var used = Types.Mapping.IsStrict ? Types.Mapping : Typed.Mapping.Of(catalog, _options);
+                writer.UseMapping(used.Mark, used.LabelOf(catalog));
+            }
+
             return new BucketTransaction(this, pages, writer);
         }
         catch

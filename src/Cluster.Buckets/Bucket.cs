@@ -5,7 +5,8 @@ using MongoDB.Bson;
 namespace Cluster.Buckets;
 
 /// <summary>
-/// A file of BSON documents with indexes (docs/buckets/README.md). Thread-safe: writers take turns, and each read sees one committed state.
+/// A file of BSON documents with indexes (docs/buckets/files.md). Thread-safe: writers take turns, and each read sees one committed state.
+/// For objects of your own classes, use the collections of <see cref="DocumentStore"/>.
 /// </summary>
 public sealed partial class Bucket : IDisposable
 {
@@ -23,7 +24,8 @@ public sealed partial class Bucket : IDisposable
     {
         options.Validate();
         var files = options.Files ?? CurrentPlatform.Files;
-        _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, (int)(options.CacheBytes / Page.Size), options.CheckpointPages));
+        int cachePages = (int)(options.CacheBytes / Page.Size);
+        _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, cachePages, options.CheckpointPages, options.SharedCache));
         (ExpiryClock = options.ExpiryClock ?? new(options.Time)).Read();
         _expiry = new ExpiryTimer(this, options);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
@@ -103,6 +105,7 @@ public sealed partial class Bucket : IDisposable
 
     /// <summary>Stores every document as the newest mapping stores a <typeparamref name="T"/>, in one transaction.</summary>
     /// <param name="nativeValues">Also convert to <see cref="BucketOptions.NativeValues"/>, which the file then records.</param>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public void Convert<T>(bool nativeValues = false) => Convert(_ => typeof(T), nativeValues);
 
     /// <summary>The same for a bucket with several types. A document whose type is null stays as it is.</summary>
@@ -112,7 +115,7 @@ public sealed partial class Bucket : IDisposable
         using var transaction = BeginTransaction();
         var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, transaction.FindFirst);
         transaction.Writer.Initialize();
-        transaction.Writer.Mapping = conversion.Target.Mapping.Mark;
+        transaction.Writer.UseMapping(conversion.Target.Mapping.Mark);
         foreach (byte[] bson in Find<byte[]>())
             Conversion.Store(transaction, RawBson.Decode(RawBson.IdOf(bson)), conversion.OfAsync(bson).GetAwaiter().GetResult());
         Commit(transaction.Pages, transaction.Writer.Catalog);
@@ -151,7 +154,10 @@ public sealed partial class Bucket : IDisposable
 
     private TypedDocuments ReadTypes() => new(_options.Json, () =>
     {
-        var mapping = Typed.Mapping.Of(ReadCatalog(), _options);
+        var catalog = ReadCatalog();
+        var mapping = Typed.Mapping.Of(catalog, _options);
+        if (mapping.IsStrict && Typed.Mapping.Read(catalog.Recorded).Version != mapping.Version)
+            mapping = mapping with { WithGeneratedIds = WithGeneratedIds() };
         return Enum.IsDefined(mapping.Version)
             ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = PastAndPresent() }
             : throw BucketException.Corrupt($"{Path} has the mapping {mapping.Version}, which this build lacks");
@@ -162,6 +168,9 @@ public sealed partial class Bucket : IDisposable
         var past = ReadChanges(limit: int.MaxValue).Select(change => change.Document).OfType<BsonDocument>();
         foreach (var document in past.Concat(Find())) yield return document;
     }
+
+    private IEnumerable<BsonDocument> WithGeneratedIds() =>
+        Find(new BsonDocument(RawBson.IdName, new BsonDocument("$gte", ObjectId.Empty)));
 
     internal Catalog ReadCatalog()
     {

@@ -7,6 +7,7 @@ public static class BucketIndexes
 {
     /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
     /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public static bool EnsureIndex<T>(this Bucket bucket, Expression<Func<T, object?>> members, bool unique = false, bool sparse = false) =>
         bucket.EnsureIndex(bucket.FieldOf(members), unique, sparse);
 

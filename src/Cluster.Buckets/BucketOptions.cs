@@ -48,8 +48,15 @@ public sealed record BucketOptions
     /// </summary>
     public bool NativeValues { get; init; }
 
-    /// <summary>Overrules the mapping that the file tells. The next write records it. A new file gets Version2 by default.</summary>
+    /// <summary>Overrules the mapping that the file tells. A file without documents records it. The default there is Version2.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public BucketMapping? Mapping { get; init; }
+
+    /// <summary>
+    /// Typed calls give the results of release 0.3.0 where 0.4.0 has changed them (docs/buckets/older-programs.md). A file that 0.3.0
+    /// has written and 0.4.0 has not gives them without this option.
+    /// </summary>
+    public bool ResultsOf030 { get; init; }
 
     /// <summary>Signs batches with HMAC-SHA256, and rejects batches without that signature. At least 16 bytes.</summary>
     public byte[]? ReplicationKey { get; init; }
@@ -61,6 +68,9 @@ public sealed record BucketOptions
     public bool DeltaBatches { get; init; }
 
     internal IFileLayer? Files { get; init; }
+
+    /// <summary>A node has one for all copies. Null: the bucket has its own.</summary>
+    internal PageCache? SharedCache { get; init; }
 
     /// <summary>A cluster stays with the first version while it may have nodes that read no other.</summary>
     internal Func<KeyVersion> NewIndexes { get; init; } = () => KeyVersion.Second;
@@ -80,6 +90,7 @@ public sealed record BucketOptions
     {
         if (!Enum.IsDefined(Durability)) throw new ArgumentOutOfRangeException(nameof(Durability));
         if (Mapping is { } version && !Enum.IsDefined(version)) throw new ArgumentOutOfRangeException(nameof(Mapping));
+        CheckResultsOf030(ResultsOf030, Mapping);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SyncThreshold);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(CheckpointPages);
         ArgumentOutOfRangeException.ThrowIfNegative(CacheBytes);
@@ -87,6 +98,12 @@ public sealed record BucketOptions
         ArgumentOutOfRangeException.ThrowIfNegative(ChangeBytes);
         CheckWait(BusyTimeout, TimeSpan.Zero, nameof(BusyTimeout));
         if (ReplicationKey is not null) ArgumentOutOfRangeException.ThrowIfLessThan(ReplicationKey.Length, 16);
+    }
+
+    internal static void CheckResultsOf030(bool isSet, BucketMapping? mapping)
+    {
+        if (isSet && mapping is not (null or BucketMapping.Version2))
+            throw new ArgumentException($"Release 0.3.0 has the mapping Version2, not {mapping}.", nameof(ResultsOf030));
     }
 
     internal static void CheckWait(TimeSpan wait, TimeSpan least, string name)

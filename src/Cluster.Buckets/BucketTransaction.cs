@@ -27,6 +27,7 @@ public sealed class BucketTransaction : IDisposable
 
     /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
     /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public BsonValue Insert<T>(T document) => Write(writer =>
     {
         if (!TypedDocuments.IsMapped(document)) return writer.Insert(_bucket.Types.Encode(document));
@@ -40,6 +41,7 @@ public sealed class BucketTransaction : IDisposable
 
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
         Write(writer => Store(writer, _bucket.Types.ReplacementOf(id, document, upsert)), upsert ? document : null);
 
@@ -90,7 +92,7 @@ public sealed class BucketTransaction : IDisposable
         Write(writer => Transform(writer, query, transform));
 
     /// <summary>Returns the number of deleted documents.</summary>
-    public long Delete(BucketQuery query) => Write(writer => writer.Rewrite(Required(query), _ => null));
+    public long Delete(BucketQuery query) => Write(writer => writer.Rewrite(Required(query), _ => null, inAnyOrder: true));
 
     /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
     /// <param name="fields">Such as "email" or "city,-age".</param>

@@ -8,6 +8,7 @@ namespace Cluster.Buckets;
 /// Changes to the members of a type, for every method that takes an update. Each call returns a new instance. A value is always data,
 /// and every step sees the object as it was before the update.
 /// </summary>
+/// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
 public sealed class BucketUpdate<T> : ITypedUpdate
 {
     private readonly Action<TypedUpdate>? _steps;

@@ -26,7 +26,11 @@ public sealed class BucketClientOptions
     public bool NativeValues { get; init; }
 
     /// <summary>An empty bucket records it with the first write, and then refuses typed calls under another.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     public BucketMapping Mapping { get; init; } = BucketMapping.Version2;
+
+    /// <summary>Typed calls give the results of release 0.3.0 where 0.4.0 has changed them (docs/buckets/older-programs.md).</summary>
+    public bool ResultsOf030 { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -38,7 +38,9 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RetryFor, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.AttemptTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
-        (_nodes, _options, Types) = (nodes, options, new(options.Json, () => new(options.Mapping, options.NativeValues)));
+        BucketOptions.CheckResultsOf030(options.ResultsOf030, options.Mapping);
+        (_nodes, _options) = (nodes, options);
+        Types = new(options.Json, () => new(options.Mapping, options.NativeValues) { IsOf030 = options.ResultsOf030 });
         if (options.Mapping != BucketMapping.Version2) _ = Types.Mapping; // A chosen one is named from the first request on.
         var handler = options.Handler ?? new SocketsHttpHandler
         {

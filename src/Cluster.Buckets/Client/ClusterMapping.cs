@@ -69,7 +69,7 @@ internal static class ClusterMapping
             if (Mapping.Read(open.Writer.Mapping).IsNative && !mapping.IsNative)
                 throw BucketException.Invalid("the bucket has native values; convert it with nativeValues");
             open.Writer.Initialize();
-            open.Writer.Mapping = mapping.Mark;
+            open.Writer.UseMapping(mapping.Mark);
             open.Writer.Catalog.Write(open.Pages.Meta);
             foreach (var change in changes) Conversion.Store(open, change.Required("id"), change.Document("document"));
             return new("lastChange", open.Writer.Catalog.Counters.LastChange);

@@ -10,18 +10,22 @@ namespace Cluster.Buckets;
 public interface IBucket : IAsyncDisposable, IDisposable
 {
     /// <summary>Translates a condition on the members of a type.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     BucketQuery Where<T>(Expression<Func<T, bool>> filter);
 
     /// <summary>The stored name of a member, for sorts, updates and indexes.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     string FieldOf<T>(Expression<Func<T, object?>> member);
 
     /// <summary>The default value if there is no such document.</summary>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<T?> GetAsync<T>(BsonValue id, CancellationToken cancellation = default);
 
     /// <summary>Streams the matches of one committed state.</summary>
     IAsyncEnumerable<T> FindAsync<T>(BucketQuery? query = null, CancellationToken cancellation = default);
 
     /// <summary>Streams the documents that meet a condition.</summary>
+    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
     IAsyncEnumerable<T> FindAsync<T>(Expression<Func<T, bool>> filter, CancellationToken cancellation = default);
 
     Task<long> CountAsync(BucketQuery? query = null, CancellationToken cancellation = default);
@@ -37,12 +41,15 @@ public interface IBucket : IAsyncDisposable, IDisposable
     IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default);
 
     /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default);
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<IReadOnlyList<BsonValue>> InsertManyAsync<T>(IEnumerable<T> documents, CancellationToken cancellation = default);
 
     /// <summary>Returns whether the document existed.</summary>
+    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<bool> ReplaceAsync<T>(BsonValue id, T document, bool upsert = false, CancellationToken cancellation = default);
 
     /// <summary>Returns the number of matches.</summary>

@@ -38,8 +38,14 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>Precedes that, with the seconds and a colon. Earlier releases, which would keep the documents, refuse it too.</summary>
     private const string ExpiryMark = "$ttl";
 
-    /// <summary>The mapping of objects; 0 if the file does not record it.</summary>
+    /// <summary>The mapping of objects that is in use. In a file, an option or an inference may stand in for the recorded one.</summary>
     public byte Mapping { get; init; }
+
+    /// <summary>The mapping in page 0; 0 if it records none.</summary>
+    public byte Recorded { get; init; }
+
+    /// <summary>Release 0.2.0 has built no such index.</summary>
+    public bool HasNewIndex => Array.Exists(Indexes, index => index.Version != KeyVersion.First);
 
     /// <summary>The collection; null for the bucket itself.</summary>
     public string? Name { get; init; }
@@ -85,7 +91,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     {
         if (pages.PageCount == 0) return Empty;
         var meta = new MetaPage(pages.Read(0));
-        return Read(meta.Catalog, name: null) with { Sequence = meta.Commit.Sequence, Mapping = meta.Mapping };
+        return Read(meta.Catalog, name: null) with { Sequence = meta.Commit.Sequence, Mapping = meta.Mapping, Recorded = meta.Mapping };
     }
 
     public static Catalog Read(ReadOnlySpan<byte> bytes, string? name)
@@ -107,7 +113,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
     public void Write(MetaPage meta)
     {
-        meta.Mapping = Mapping;
+        meta.Mapping = Recorded;
         meta.Catalog.Clear();
         Write(meta.Catalog);
     }

@@ -6,6 +6,7 @@ namespace Cluster.Buckets.Documents;
 internal sealed class DocumentWriter
 {
     private const int KeysPerSortedRun = 250_000;
+    private const int PendingBytesMax = 32 << 20;
 
     private readonly PageTransaction _pages;
     private readonly TreeWriter _trees;
@@ -18,6 +19,10 @@ internal sealed class DocumentWriter
     private readonly string? _collection;
     private CatalogCounters _counters;
     private long _lastId;
+    private byte _recorded;
+
+    /// <summary>For each index, while many documents are rewritten.</summary>
+    private PendingEntries[]? _pending;
 
     public DocumentWriter(PageTransaction pages, Catalog catalog, BucketOptions options, CancellationToken cancellation)
     {
@@ -26,6 +31,7 @@ internal sealed class DocumentWriter
         _options = options;
         _collection = catalog.Name;
         _lastId = catalog.LastId;
+        _recorded = catalog.Recorded;
         Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
         _changes = new ChangeLog(_trees, options.ChangeBytes, Now);
@@ -34,19 +40,32 @@ internal sealed class DocumentWriter
     public DateTimeOffset Now { get; }
 
     /// <inheritdoc cref="Catalog.Mapping"/>
-    public byte Mapping { get; set; }
+    public byte Mapping { get; private set; }
 
     public CollectionList Collections { get; set; }
 
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
     {
         Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections,
+        // Without a new index, a file that records nothing would be taken for one of release 0.2.0.
+        Recorded = _recorded == 0 && _indexes.TrueForAll(index => index.Version == KeyVersion.First) ? Mapping : _recorded,
     };
+
+    /// <param name="recorded">What page 0 gets, if that is another mapping.</param>
+    public void UseMapping(byte mark, byte? recorded = null)
+    {
+        Mapping = mark;
+        _recorded = recorded ?? mark;
+    }
 
     /// <summary>The writer of a collection, in the same transaction.</summary>
     public DocumentWriter For(Catalog collection) => new(_pages, collection, _options, _cancellation);
 
-    public QueryCursor Query(CompiledQuery query) => new(_pages, Catalog, query, _cancellation);
+    public QueryCursor Query(CompiledQuery query)
+    {
+        ApplyPending();
+        return new(_pages, Catalog, query, _cancellation);
+    }
 
     public BsonValue Insert(ReadOnlySpan<byte> document)
     {
@@ -71,20 +90,26 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>Replaces each match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
-    public long Rewrite(CompiledQuery query, Func<byte[], byte[]?> rewrite)
+    /// <param name="inAnyOrder">The order of the matches cannot change the result, so they are taken in the order of their pages.</param>
+    public long Rewrite(CompiledQuery query, Func<byte[], byte[]?> rewrite, bool inAnyOrder = false)
     {
         // Collected first, so that a document that moves within an index is not met again.
         var records = new List<long>();
         using (var matches = Query(query))
             while (matches.MoveNext()) records.Add(matches.Record);
+        if (inAnyOrder && query.Sort is []) records.Sort();
+        if (records.Count > 1) _pending = [.. _indexes.Select(_ => new PendingEntries())];
         foreach (long record in records)
         {
             _cancellation.ThrowIfCancellationRequested();
             byte[] before = Load(record);
             byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
             if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
+            if (_pending?.Sum(entries => entries.Bytes) > PendingBytesMax) ApplyPending();
         }
 
+        ApplyPending();
+        _pending = null;
         return records.Count;
     }
 
@@ -266,12 +291,23 @@ internal sealed class DocumentWriter
             AddTraits(i, index.GetKeys(after, record, _newKeys));
             foreach (byte[] key in _oldKeys)
             {
-                if (_newKeys.BinarySearch(key, KeyOrder.Ascending) < 0 && _trees.Remove(index.Root, key) < 0)
-                    throw BucketException.Corrupt($"the index {index.Name} lacks record {record}");
+                if (_newKeys.BinarySearch(key, KeyOrder.Ascending) >= 0) continue;
+                if (_pending is not null) _pending[i].Add(key, record, isRemoval: true);
+                else if (_trees.Remove(index.Root, key) < 0) throw BucketException.Corrupt($"the index {index.Name} lacks record {record}");
             }
 
             foreach (byte[] key in _newKeys)
-                if (_oldKeys.BinarySearch(key, KeyOrder.Ascending) < 0) AddEntry(index, key, record);
+            {
+                if (_oldKeys.BinarySearch(key, KeyOrder.Ascending) >= 0) continue;
+                if (_pending is not null && !index.IsUnique)
+                {
+                    _pending[i].Add(key, record, isRemoval: false);
+                    continue;
+                }
+
+                _pending?[i].Apply(_trees, index); // An earlier document may have given up this key.
+                AddEntry(index, key, record);
+            }
         }
 
         var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty
@@ -279,6 +315,11 @@ internal sealed class DocumentWriter
             : (BucketChangeKind.Update, 0);
         _counters.Documents += growth;
         _changes.Append(ref _counters, kind, after.IsEmpty ? before : after);
+    }
+
+    private void ApplyPending()
+    {
+        for (int i = 0; i < _pending?.Length; i++) _pending[i].Apply(_trees, _indexes[i]);
     }
 
     private void AddTraits(int position, IndexTraits traits)

@@ -13,7 +13,7 @@ internal sealed partial class Pager
     private readonly ReaderWriterLockSlim _view = new();
     private readonly Dictionary<int, long> _inWal = [];
     private readonly List<PageSnapshot> _snapshots = [];
-    private readonly PageCache _cache;
+    private readonly PageCache.Part _cache;
     private readonly PageVersions _versions;
     private BucketState _state;
     private long _sequence;

@@ -2,7 +2,8 @@ using Cluster.Storage.Files;
 
 namespace Cluster.Buckets.Pages;
 
-internal sealed record PagerOptions(IFileLayer Files, bool ReadOnly, int CachePages, int CheckpointPages);
+/// <param name="Shared">Takes the place of a cache of its own. Then <paramref name="CachePages"/> only bounds a transaction.</param>
+internal sealed record PagerOptions(IFileLayer Files, bool ReadOnly, int CachePages, int CheckpointPages, PageCache? Shared = null);
 
 /// <summary>
 /// The committed pages of a bucket (docs/design/buckets.md). This part opens, commits and checkpoints.
@@ -16,6 +17,9 @@ internal sealed partial class Pager : IDisposable
     public const string WalSuffix = "-wal";
 
     private const int PagesPerWrite = 32;
+
+    /// <summary>What each of a node's many buckets may keep between its transactions, beside the shared cache.</summary>
+    private const int SharedSparesMax = 32;
 
     /// <summary>A cursor in JSON must survive readers that hold numbers as doubles.</summary>
     private const long GenerationLimit = 1L << 53;
@@ -33,7 +37,7 @@ internal sealed partial class Pager : IDisposable
 
     public Pager(string path, PagerOptions options)
     {
-        (Path, _options, _cache) = (path, options, new PageCache(options.CachePages));
+        (Path, _options, _cache) = (path, options, (options.Shared ?? new PageCache((long)options.CachePages * Page.Size)).NewPart());
         bool existed = options.Files.FileExists(path);
         _file = new BucketFile(options.Files, path, options.ReadOnly);
         try
@@ -81,7 +85,7 @@ internal sealed partial class Pager : IDisposable
 
     public void ReturnPage(byte[] bytes)
     {
-        if (_spareBuffers.Count < DirtyPagesMax) _spareBuffers.Push(bytes);
+        if (_spareBuffers.Count < (_options.Shared is null ? DirtyPagesMax : SharedSparesMax)) _spareBuffers.Push(bytes);
     }
 
     public void Spill(IEnumerable<Page> pages)
@@ -145,6 +149,7 @@ internal sealed partial class Pager : IDisposable
             using (_file)
             using (_wal)
             {
+                _cache.Clear();
                 if (_options.ReadOnly || _failure is not null) return;
                 CopyWalToFile();
                 DeleteWal();

@@ -27,6 +27,9 @@ internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
 
     public string? Collection => _query?.Collection;
 
+    /// <summary>Set if only the different values of this field are wanted, so that matches may be left out which repeat one.</summary>
+    public FieldPath? DistinctField { get; init; }
+
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;
 
@@ -37,6 +40,10 @@ internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
     public CompiledQuery FilterAlone => new(_query!.Filter) { OtherIds = [] };
 
     public CompiledQuery UnderVersion1 => _query is null ? this : new(_query, isVersion1: true);
+
+    /// <summary>Whether the entries of that index come in runs, of which each has one value of <see cref="DistinctField"/>.</summary>
+    public bool IsDistinctIn(StoredIndex index) => index.Fields[0].Path.Text == DistinctField?.Text && Sort is [] && Offset == 0
+        && Limit == long.MaxValue && index is { Version: KeyVersion.Second, HasArrays: false, HasLongKeys: false };
 
     public CompiledQuery WithId(BsonValue id) => new(_query! with { Filter = BucketQuery.ById(id).Filter });
 

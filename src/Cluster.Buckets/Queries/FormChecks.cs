@@ -39,6 +39,12 @@ internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(
 
     public override bool Matches(RawValue root) => !base.Matches(root);
 
+    /// <summary>Whether no single value fails it in a document that meets the condition. That must not match null.</summary>
+    public bool IsPassedBy(IntervalFilter condition) => sample is not BsonJavaScript
+        && (condition.Path.Text == Path.Text
+            ? Array.TrueForAll(condition.IntervalsIn(KeyVersion.Second), interval => interval.Low[0] == _rank)
+            : condition.Path.Text.StartsWith(Path.Text + ".", StringComparison.Ordinal));
+
     protected override bool Test(RawValue value)
     {
         if (sample is BsonJavaScript reason) throw BucketException.Invalid(reason.Code);

@@ -54,6 +54,7 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
     {
         List<KeyRange> ranges = [KeyRange.All];
         List<int> constantBytes = [0];
+        List<IntervalFilter> applied = [];
         int columns = 0;
         bool excludesMissing = !index.IsSparse, isPoints = false;
         while (conditions is [var condition, ..])
@@ -61,7 +62,9 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
             var intervals = condition.IntervalsIn(index.Version);
             if (ranges.Count > 1 && (long)ranges.Count * intervals.Length > CombinationsMax) break;
             (excludesMissing, isPoints) = (excludesMissing || !condition.MatchesNull, condition.IsPoints);
-            ranges = Extend(ranges, intervals, isPoints || index.HasArraysIn(columns) ? [] : conditions[1..], index.Fields[columns]);
+            var others = isPoints || index.HasArraysIn(columns) ? [] : conditions[1..];
+            applied.AddRange([condition, .. others.Where(other => other.IntervalsIn(KeyVersion.Second).Length == 1)]);
+            ranges = Extend(ranges, intervals, others, index.Fields[columns]);
             // An index seldom holds both forms, and only a single range gives the order of the next fields.
             if (condition.IsTwoForms && ranges.FindIndex(IsEmpty) is >= 0 and var unused) ranges.RemoveAt(unused);
             if (isPoints && ranges is [var only]) constantBytes.Add(only.Start.Length);
@@ -69,7 +72,17 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
             conditions = ConditionsOn(columns);
         }
 
-        return excludesMissing ? WithOrder(new IndexScan(index, Normalize(ranges), isPoints, columns), constantBytes) : null;
+        if (!excludesMissing) return null;
+        return WithOrder(new IndexScan(index, Normalize(ranges), isPoints, columns) { Proven = ProvenOf(applied) }, constantBytes);
+    }
+
+    /// <summary>Rounded and truncated keys or bounds prove nothing. Nor does the key null, which an empty array has too.</summary>
+    private List<IntervalFilter> ProvenOf(List<IntervalFilter> applied)
+    {
+        if (index.Version == KeyVersion.First || index.HasLongKeys) return [];
+        int boundBytes = applied.Sum(condition => condition.IntervalsIn(KeyVersion.Second)
+            .Select(interval => Math.Max(interval.Low.Length, interval.High.Length)).DefaultIfEmpty().Max());
+        return boundBytes > StoredIndex.KeySizeMax ? [] : applied.FindAll(condition => !condition.MatchesNull);
     }
 
     private bool IsEmpty(KeyRange range)

@@ -11,7 +11,18 @@ internal sealed record IndexScan(StoredIndex Index, List<KeyRange> Ranges, bool 
     /// <summary>How much of a sort key the index orders, if it has truncated keys.</summary>
     public int? OrderedBytes { get; init; }
 
+    /// <summary>The conditions that every entry in the ranges meets.</summary>
+    public IReadOnlyList<IntervalFilter> Proven { get; init; } = [];
+
     public bool IsOneEntry => Index.IsUnique && IsPoints && Columns == Index.Fields.Length && Ranges.Count <= 1;
+
+    /// <summary>Whether each entry in the ranges belongs to a match, so that no document has to be tested.</summary>
+    public bool Answers(AndFilter filter) => filter.Parts.TrueForAll(part => part switch
+    {
+        IntervalFilter condition => Proven.Contains(condition),
+        TypeCheck check => !Index.HasArrays && Proven.Any(check.IsPassedBy),
+        _ => part is SortDefaults,
+    });
 
     /// <summary>The entries in the ranges. It is exact for a range within three leaves, and reads a few pages per level.</summary>
     public double Estimate(IPageReader pages)

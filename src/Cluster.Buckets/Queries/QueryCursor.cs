@@ -13,10 +13,14 @@ internal sealed class QueryCursor : IDisposable
     private readonly TreeCursor? _documents;
     private readonly IEnumerator<long> _matches;
     private readonly CancellationToken _cancellation;
+    private readonly AndFilter _filter;
     private IndexScan[] _scans;
     private double _examinedMax = double.PositiveInfinity;
     private long _examined;
     private long _position;
+
+    /// <summary>The current match while its document has not been read; otherwise 0.</summary>
+    private long _unread;
 
     public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
     {
@@ -33,11 +37,23 @@ internal sealed class QueryCursor : IDisposable
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
         _scans = plan.Scans;
+        _filter = plan.Filter!;
         _documents = catalog.DocumentRoot == 0 ? null : new TreeCursor(pages, catalog.Counters.DocumentRoot);
         _matches = (_documents is null ? [] : plan.Trial is null ? Scan() : ScanWithTrial(plan)).GetEnumerator();
     }
 
     public long Record => _matches.Current;
+
+    /// <summary>At the current match. A match that is only counted or skipped is never read if its index has proved it.</summary>
+    private TreeCursor Document
+    {
+        get
+        {
+            if (_unread != 0) NumberKey.GoTo(_documents!, _unread);
+            _unread = 0;
+            return _documents!;
+        }
+    }
 
     private bool SortsInMemory => _query.Sort.Length > 0 && _scans is not [{ Direction: not 0 }];
 
@@ -64,7 +80,7 @@ internal sealed class QueryCursor : IDisposable
         return false;
     }
 
-    public byte[] CopyDocument() => _query.Projection?.Apply(_documents!.Value) ?? _documents!.Value.ToArray();
+    public byte[] CopyDocument() => _query.Projection?.Apply(Document.Value) ?? Document.Value.ToArray();
 
     public long Count()
     {
@@ -105,15 +121,16 @@ internal sealed class QueryCursor : IDisposable
         foreach (long record in hasFailed ? Scan() : found)
         {
             _cancellation.ThrowIfCancellationRequested();
-            NumberKey.GoTo(_documents!, record);
+            _unread = record;
             yield return record;
         }
     }
 
     private IEnumerable<long> ScanDocuments(TreeCursor documents)
     {
+        _unread = 0;
         for (bool more = documents.Seek([]); more; more = documents.Move(1))
-            if (Examine()) yield return NumberKey.Read(documents.Key);
+            if (Examine(isProven: false)) yield return NumberKey.Read(documents.Key);
     }
 
     private IEnumerable<long> ScanIndexes()
@@ -123,6 +140,9 @@ internal sealed class QueryCursor : IDisposable
         {
             using var entries = new TreeCursor(_pages, scan.Index.Root);
             bool forward = scan.Direction >= 0;
+            bool isProven = scan.Answers(_filter);
+            bool skipsRuns = _scans.Length == 1 && _query.IsDistinctIn(scan.Index);
+            byte[]? run = null;
             for (int i = 0; i < scan.Ranges.Count; i++)
             {
                 var (start, end) = scan.Ranges[forward ? i : ^(i + 1)];
@@ -130,13 +150,25 @@ internal sealed class QueryCursor : IDisposable
                 {
                     if (forward ? entries.Key.SequenceCompareTo(end) >= 0 : entries.Key.SequenceCompareTo(start) < 0) break;
                     if (_examined >= _examinedMax) yield break;
+                    _cancellation.ThrowIfCancellationRequested();
+                    if (run is not null && entries.Key.StartsWith(run)) continue;
                     long record = scan.Index.RecordAt(entries);
                     if (seen?.Add(record) == false) continue;
-                    NumberKey.GoTo(_documents!, record);
-                    if (Examine()) yield return record;
+                    _unread = record;
+                    if (!Examine(isProven)) continue;
+                    if (skipsRuns) run = RunOf(scan.Index.Fields[0]);
+                    yield return record;
                 }
             }
         }
+    }
+
+    /// <summary>The start of the keys with this match's value. Null for the key null, which a missing field has too.</summary>
+    private byte[]? RunOf(OrderedField field)
+    {
+        List<byte[]> keys = [];
+        field.GetKeys(RawValue.Document(Document.Value), keys);
+        return OrderedField.IsNull(keys[0]) ? null : keys[0];
     }
 
     /// <summary>An index orders a long key only by its beginning, and in the first version a number only by its nearest double.</summary>
@@ -147,7 +179,7 @@ internal sealed class QueryCursor : IDisposable
         bool more = next.MoveNext();
         while (more)
         {
-            NumberKey.GoTo(_documents!, next.Current);
+            _unread = next.Current;
             foreach (long record in RoundedKey(keys) is { } key ? Sort(Ties(key)) : Ties(null)) yield return record;
         }
 
@@ -164,7 +196,7 @@ internal sealed class QueryCursor : IDisposable
         byte[] key = [];
         foreach (var field in _query.Sort)
         {
-            field.GetKeys(RawValue.Document(_documents!.Value), keys);
+            field.GetKeys(RawValue.Document(Document.Value), keys);
             var (own, scan) = (keys.Min(KeyOrder.Ascending)!, _scans[0]);
             byte rank = field.IsDescending ? (byte)~own[0] : own[0];
             int? length = scan.Index.Version == KeyVersion.First ? KeyBuffer.SharedLength(rank) : null;
@@ -176,12 +208,12 @@ internal sealed class QueryCursor : IDisposable
         return null;
     }
 
-    private bool Examine()
+    private bool Examine(bool isProven)
     {
         _cancellation.ThrowIfCancellationRequested();
         _examined++;
         Pattern.BeginDocument();
-        return _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(_documents!.Value));
+        return isProven || _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(Document.Value));
     }
 
     private IEnumerable<long> Sort(IEnumerable<long> matches)
@@ -193,15 +225,15 @@ internal sealed class QueryCursor : IDisposable
         foreach (long _ in matches)
         {
             byte[] key = [];
-            var row = keys.Of(RawValue.Document(_documents!.Value));
+            var row = keys.Of(RawValue.Document(Document.Value));
             for (int i = 0; i < row.Length; i++)
             {
-                if (OrderedField.IsMissing(row[i]!) && _query.SortDefaults[i]?.Of(RawBson.Decode(_documents.Value.ToArray())) is { } value)
+                if (OrderedField.IsMissing(row[i]!) && _query.SortDefaults[i]?.Of(RawBson.Decode(Document.Value.ToArray())) is { } value)
                     row[i] = KeyBuffer.Copy(KeyBuffer.Encode(value), _query.Sort[i].IsDescending);
                 key = [.. key, .. row[i]!];
             }
 
-            key = [.. key, .. _documents.Key];
+            key = [.. key, .. Document.Key];
             bytes += BytesPerSortEntry + key.Length;
             if (first.Count - _query.Offset < _query.Limit) first.Enqueue(key, key);
             else bytes -= BytesPerSortEntry + first.EnqueueDequeue(key, key).Length;
@@ -214,7 +246,7 @@ internal sealed class QueryCursor : IDisposable
         {
             _cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(key);
-            NumberKey.GoTo(_documents!, record);
+            _unread = record;
             yield return record;
         }
     }

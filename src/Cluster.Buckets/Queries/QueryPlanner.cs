@@ -4,7 +4,11 @@ namespace Cluster.Buckets.Queries;
 
 /// <param name="Scans">Empty if all documents must be read.</param>
 /// <param name="Trial">A scan in the requested order that is likely to reach the limit within <paramref name="TrialDocuments"/>.</param>
-internal readonly record struct ChosenPlan(IndexScan[] Scans, IndexScan? Trial = null, double TrialDocuments = 0);
+internal readonly record struct ChosenPlan(IndexScan[] Scans, IndexScan? Trial = null, double TrialDocuments = 0)
+{
+    /// <summary>The query's filter without the alternatives that no document meets.</summary>
+    public AndFilter? Filter { get; init; }
+}
 
 /// <summary>Chooses the scans with the fewest entries. It asks the trees themselves, so no statistics can be stale.</summary>
 internal static class QueryPlanner
@@ -18,8 +22,14 @@ internal static class QueryPlanner
 
     public static ChosenPlan Plan(IPageReader pages, CompiledQuery query, StoredIndex[] indexes)
     {
+        var filter = WithoutEmptyBranches(pages, query.Filter, indexes);
+        return Plan(pages, query, filter, indexes) with { Filter = filter };
+    }
+
+    private static ChosenPlan Plan(IPageReader pages, CompiledQuery query, AndFilter filter, StoredIndex[] indexes)
+    {
         double wanted = (double)query.Offset + query.Limit;
-        var (filter, sort) = (WithoutEmptyBranches(pages, query.Filter, indexes), query.Sort);
+        var sort = query.Sort;
         for (int i = 0; i < sort.Length; i++)
         {
             // An index has null for a missing field, not its default.
@@ -28,6 +38,9 @@ internal static class QueryPlanner
                 sort = [];
         }
 
+        if (query.Hint is null && filter.Parts is [] && Array.Find(indexes, query.IsDistinctIn) is { } ordered
+            && new IndexBounds(pages, ordered, filter, sort).Whole() is { } whole)
+            return new([whole]);
         if (query.Hint is null) return Choose(pages, filter, sort, wanted, indexes);
         if (query.Hint == NoIndex) return new([]);
         var hinted = StoredIndex.Find(indexes, query.Hint) ?? throw BucketException.Invalid(

@@ -17,7 +17,7 @@ internal sealed class ClassMap
         (Type, Contracts) = (type, contracts);
         if (!contracts.Writing.TryGetTypeInfo(type, out var contract)) return;
         if (contracts.Mapping.IsExact) Key = KeyMember.Of(contract, contracts);
-        else (Id, Marker) = (IdMember.Of(contract, contracts), TypeMarker.Of(type, contracts));
+        else (Id, Marker) = (IdMember.Of(contract, contracts), contracts.Mapping.IsOf030 ? null : TypeMarker.Of(type, contracts));
         IsModel = contract.Kind == JsonTypeInfoKind.Object && !IsAnonymous(type);
         IsClosed = IsModel && !contract.Properties.Any(member => member.IsExtensionData);
         IsCopied = type.IsValueType || type.GetMethod("<Clone>$") is not null;
@@ -43,6 +43,9 @@ internal sealed class ClassMap
     public bool IsDocument { get; set; }
 
     public bool WasLoaded { get; set; }
+
+    /// <summary>No document has its id beside a generated _id, or nothing would take that id for a new one.</summary>
+    public bool HasFreeIds { get; set; }
 
     /// <summary>A struct or a record, whose copy cannot be told from a new one.</summary>
     public bool IsCopied { get; }

@@ -63,7 +63,9 @@ internal static class ExpressionValues
     public static object?[] ValuesOf(Expression list)
     {
         if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
-        return HasUsualComparer(values) && !IgnoresCase(values) ? [.. values.Cast<object?>()] : throw Refuse(list, "it has its own comparer");
+        return HasUsualComparer(values) && !IgnoresCase(values)
+            ? [.. values.Cast<object?>()]
+            : throw Refuse(list, "it has its own comparer");
     }
 
     public static bool HasUsualComparer(object values)

@@ -67,10 +67,12 @@ internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)
 
     public static bool IsUnset(BsonValue? id) => id is null or BsonArray or BsonInt64 { Value: 0 } || Unset.Contains(id);
 
+    public static bool AreSame(BsonValue? own, BsonValue key) =>
+        IsUnset(own) || own!.CompareTo(key) == 0 || BucketQuery.ById(own).OtherId == key || BucketQuery.ById(key).OtherId == own;
+
     public static void CheckSame(BsonValue? own, BsonValue key)
     {
-        if (IsUnset(own) || own!.CompareTo(key) == 0 || BucketQuery.ById(own).OtherId == key || BucketQuery.ById(key).OtherId == own)
-            return;
+        if (AreSame(own, key)) return;
         throw BucketException.Invalid(
             $"an object has the id {own}, but the _id {key}; Version3 needs them equal, and Convert replaces a generated _id");
     }

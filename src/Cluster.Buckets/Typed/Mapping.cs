@@ -10,6 +10,8 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     /// <summary>In the file's byte, beside the version.</summary>
     private const byte NativeFlag = 0x80, UnsettledFlag = 0x40;
 
+    private static readonly BucketOptions NoOptions = new();
+
     /// <summary>Public fields, a member named Id and the attributes of MongoDB.Bson count, and a write must not lose a member.</summary>
     public bool FollowsModel => Version >= BucketMapping.Version2;
 
@@ -22,6 +24,12 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     /// <summary>The rules of collections: no other name, type or time zone stands in for what was saved. No file records it.</summary>
     public bool IsExact { get; init; }
 
+    /// <summary>Version2 without what release 0.4.0 has added to it: defaults in filters, type markers and checks of writes.</summary>
+    public bool IsOf030 { get; init; }
+
+    /// <summary>If an option has put Version3 on a file of another mapping: the documents that may have an id beside their _id.</summary>
+    public IEnumerable<BsonDocument> WithGeneratedIds { get; init; } = [];
+
     /// <summary>The file's documents, which show how its types were stored.</summary>
     public IEnumerable<BsonDocument> Documents { get; init; } = [];
 
@@ -31,15 +39,26 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
     public static Mapping Read(byte mark) =>
         new((BucketMapping)(mark % UnsettledFlag), (mark & NativeFlag) != 0) { IsUnsettled = (mark & UnsettledFlag) != 0 };
 
-    /// <summary>What the next write records in a file.</summary>
+    /// <summary>The mapping that an open file uses.</summary>
     public static Mapping Of(Catalog catalog, BucketOptions options)
     {
-        var recorded = Read(catalog.Mapping);
+        var recorded = Read(catalog.Recorded);
+        if (options.ResultsOf030) return new(BucketMapping.Version2, recorded.IsNative) { IsOf030 = true };
         if (options.Mapping is { } chosen) return new(chosen, recorded.IsNative);
         if (options.NativeValues && recorded.IsUnsettled) return new(BucketMapping.Version2, false);
-        return catalog.Mapping != 0 ? recorded
-            : options.NativeValues || catalog.Indexes.Any(index => index.Version != KeyVersion.First) ? new(BucketMapping.Version2, false)
-            : new(BucketMapping.Version1, false) { IsUnsettled = true };
+        if (catalog.Recorded != 0) return recorded;
+        // Release 0.4.0 records a mapping with every write.
+        if (catalog.HasNewIndex) return new(BucketMapping.Version2, false) { IsOf030 = catalog.DocumentRoot != 0 };
+        return options.NativeValues ? new(BucketMapping.Version2, false) : new(BucketMapping.Version1, false) { IsUnsettled = true };
+    }
+
+    /// <summary>What a write under this mapping records. Only a conversion changes what is recorded of stored documents.</summary>
+    public byte LabelOf(Catalog catalog)
+    {
+        var own = Of(catalog, NoOptions);
+        if (own.IsOf030 && (IsOf030 || (IsStrict && catalog.Counters.Documents > 0))) return 0;
+        bool isKnown = catalog.Recorded != 0 && !own.IsUnsettled;
+        return catalog.Counters.Documents > 0 && (isKnown || IsStrict) ? own.Mark : Mark;
     }
 
     public static BucketException Doubt(Type type, string field) => BucketException.Invalid(

@@ -55,7 +55,7 @@ internal static class MemberConditions
         bool isStrict = member.Contracts.Mapping.IsStrict;
         // A program of 0.3.0 finds the documents that lack a member by comparing it with null.
         bool hasDefaults = isStrict || condition.GetValue("$eq", null) is not BsonNull;
-        if (member.Id is null && (isStrict || !member.OmitsDefault))
+        if (member.Id is null && !member.Contracts.Mapping.IsOf030 && (isStrict || !member.OmitsDefault))
             return Loaded(member.Steps, "", path => On(path, condition), hasDefaults);
         if (member.Id?.Name == RawBson.IdName) return id;
         if (member.OmitsDefault && new FilterParser().Parse(On("v", condition))

@@ -28,6 +28,7 @@ internal sealed class ObjectWrite(TypedDocuments types, FindFirst find, bool isI
         if (!TypedDocuments.IsMapped(value)) return document;
         TypedDocuments.RestoreTypes(value, document);
         if (types.IdOf(value, document) is not { } member) return document;
+        types.CheckIdsAreFree(types.Contracts.MapOf(value.GetType()));
         var added = new NewObject(value, member, document);
         _objects.Add(added);
         if (IdMember.IsUnset(added.Own) && !document.Contains(RawBson.IdName))

@@ -69,7 +69,8 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
         || (!HasOwnConverter && (ValueType.IsValueType ? ValueType != typeof(JsonElement) : Type == typeof(string))));
 
     /// <summary>A string that MongoDB's driver stores as an ObjectId.</summary>
-    public bool MayBeObjectId => !Contracts.Mapping.IsExact && (Property ?? List?.Property) is { } member
+    public bool MayBeObjectId => Contracts.Mapping is { IsExact: false, IsOf030: false }
+        && (Property ?? List?.Property) is { } member
         && MemberRules.AttributeOf<BsonRepresentationAttribute>(member)?.Representation == BsonType.ObjectId;
 
     /// <summary>Whether it may load as something other than null although its field is missing.</summary>

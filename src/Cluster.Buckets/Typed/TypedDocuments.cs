@@ -77,6 +77,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         ArgumentNullException.ThrowIfNull(id);
         if (!IsMapped(value)) return new(id, ToDocument(value), upsert);
         var map = Contracts.MapOf(value.GetType());
+        if (upsert) CheckIdsAreFree(map);
         var key = Ids.Origins.TryGetValue(value, out var origin) && origin.Own.CompareTo(id) == 0 ? origin.Stored : id;
         var other = BucketQuery.ById(key).OtherId;
         var source = _sources.TryGetValue(value, out var known) && (known.Id.CompareTo(key) == 0 || known.Id == other) ? known : null;
@@ -101,6 +102,15 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if (IsNew(value)) _sources.AddOrUpdate(value, new Source(Replacement.New, IsMarked: true));
     }
 
+    /// <summary>A new object under Version3 could take the id of an older one, after which the file would not convert.</summary>
+    public void CheckIdsAreFree(ClassMap map)
+    {
+        if (map.HasFreeIds || map.Id is not { IsGenerated: true } id) return;
+        if (Mapping.WithGeneratedIds.Any(stored => !IdMember.AreSame(stored.GetValue(id.Name, null), stored[RawBson.IdName])))
+            throw BucketException.Invalid($"the file has objects of an earlier mapping, with {id.Name} beside a generated _id; convert it");
+        map.HasFreeIds = true;
+    }
+
     /// <summary>The member that gives the document its _id.</summary>
     public IdMember? IdOf(object value, BsonDocument document) => Contracts.MapOf(value.GetType()).Id is { IsKey: true } member
         && (member.Name == RawBson.IdName || !document.Contains(RawBson.IdName)) ? member : null;
@@ -115,7 +125,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         ArgumentNullException.ThrowIfNull(query);
         var (typed, map) = (update as ITypedUpdate, query.Class);
         var change = typed?.Translate(Contracts) ?? ToDocument(update, addsMarker: false);
-        if ((map is null && !IsUsed) || change.ElementCount == 0) return (query, change);
+        if ((map is null && !IsUsed) || change.ElementCount == 0 || (typed is null && Mapping.IsOf030)) return (query, change);
         var own = IsMapped(update) && Contracts.MapOf(typed?.Model ?? update.GetType()) is { IsModel: true } model ? model : null;
         if (typed is null && own is not null && Mapping.IsStrict) change = TypedUpdate.OfObject(change, own);
         else if (own?.Marker?.Name is ['$', ..] name) change.Remove(name); // It would be taken for an operator.
@@ -124,6 +134,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         if (typed is null) change = TypedUpdate.Adapt(change, update!, map);
         if (Mapping.IsStrict && map != query.Class && map.Marker is { } kind) query = query.And(kind.Filter(map));
         if (!upsert) return (query, change);
+        CheckIdsAreFree(map);
         if (map.Marker is { } marker) query = query.And(marker.OnInsert());
         if (IsNew(update)) query = query.And(Riders.Of(Riders.OnNew, WriteChecks.HasKey()));
         return (query, map.IsModel && Mapping.IsStrict ? change.Set(UpsertTemplate.Operator, UpsertTemplate.Of(map)) : change);
@@ -134,7 +145,7 @@ internal sealed class TypedDocuments(JsonSerializerOptions? options, Func<Mappin
         MapOf<T>() is { Marker: { } kind } map && Mapping.IsStrict && query?.Class != map ? (query ?? new()).And(kind.Filter(map)) : query;
 
     /// <summary>Whether it has no id, gets none, and is neither a loaded or saved object nor an immutable copy of one.</summary>
-    private bool IsNew([NotNullWhen(true)] object? value) => IsMapped(value) && value is not (ValueType or ITypedUpdate)
+    private bool IsNew([NotNullWhen(true)] object? value) => IsMapped(value) && value is not (ValueType or ITypedUpdate) && !Mapping.IsOf030
         && Contracts.MapOf(value.GetType()) is { IsModel: true, Id: { IsGenerated: false, Name: not RawBson.IdName } id } map
         && (id.IsMutable || map is not { IsCopied: true, WasLoaded: true }) && id.IsLeftUnset(value) && !_sources.TryGetValue(value, out _);
 

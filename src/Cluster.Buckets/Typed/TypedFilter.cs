@@ -36,6 +36,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         if (map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
         if (translator._restsOnDefaults && !(translator.IsStrict && map.Marker is not null))
             filter = Join("$and", filter, IsOfType(map.Root));
+        if (map.Contracts.Mapping.IsOf030) return new(filter) { Class = map };
         return new(writes.Filter is { } check ? Join("$and", filter, Riders.Of(Riders.OnWrite, check)) : filter) { Class = map };
     }
 
@@ -173,7 +174,8 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         var member = Locate(place);
         if (value is null) return Always(false);
         var bound = Store(member, place, [value])[0];
-        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly || member.IsTimeField;
+        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly
+            || member.IsTimeField;
         if (!isOrdered || member.HasOwnConverter) throw Refuse(place, "its stored form does not have the order of its values");
         var condition = new BsonDocument((isBelow ? "$lt" : "$gt") + (isStrict ? "" : "e"), bound);
         return member.Has(condition.Add("$gte", double.NegativeInfinity, isBelow && value is double or float)); // leaves out NaN

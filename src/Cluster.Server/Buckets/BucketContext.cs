@@ -1,5 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets.Documents;
+using Cluster.Buckets.Pages;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;
@@ -20,6 +21,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public ExpiryClock? ExpiryClock { get; init; }
+
+    /// <summary>The one that all copies on this node share.</summary>
+    public PageCache? Cache { get; init; }
 
     /// <summary>Whether every node reads the second version of index keys, and deltas with copies.</summary>
     public Func<bool> AllowsNewFormats { get; init; } = () => true;

@@ -154,8 +154,9 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             NewIndexes = () => context.AllowsNewFormats() ? KeyVersion.Second : KeyVersion.First,
             AllowsCopies = context.AllowsNewFormats, ChangeBytes = context.ChangeBytes, Time = context.Time,
             ExpiryClock = context.ExpiryClock,
-            // The most copies that may be open then take a sixteenth of the memory.
-            CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 4096, 1 << 20, 8 << 20),
+            SharedCache = context.Cache,
+            // A transaction holds half of this before it moves pages to the WAL.
+            CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 64, 1 << 20, 64 << 20),
         };
         return _opened = new Opened(Bucket.Open(path, options), clearedIn, IsChecked: false);
     }

@@ -185,7 +185,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
             Run = open =>
             {
                 byte mark = ClusterMapping.Check(open.Writer.Catalog, client);
-                if (KeepsState) open.Writer.Mapping = mark;
+                if (KeepsState) open.Writer.UseMapping(mark);
                 return write.Run(open);
             },
         };

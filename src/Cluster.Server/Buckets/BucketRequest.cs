@@ -126,7 +126,8 @@ internal sealed class BucketRequest
         foreach (var (name, values) in _context.Request.Query)
         {
             if (arguments.Contains(name) || values is not [{ } text]) throw new BadHttpRequestException($"\"{name}\" is given twice");
-            arguments[name] = text is "true" or "false" or ['{' or '[' or '"', ..] || IsInteger(text) ? Json(text) : text;
+            bool isJson = text is "true" or "false" or ['{' or '[' or '"', ..] || IsInteger(text);
+            arguments[name] = isJson && name != CollectionCommands.Argument ? Json(text) : text;
         }
 
         var options = new BucketArguments(arguments);

@@ -3,6 +3,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Documents;
+using Cluster.Buckets.Pages;
 using Cluster.Buckets.Writes;
 using Cluster.Node.Configuration;
 using Cluster.Server.Backend;
@@ -38,6 +39,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
     private readonly OpenBuckets _open;
+
+    /// <summary>A sixteenth of the memory, which it takes only as pages are read.</summary>
+    private readonly PageCache _cache = new(Math.Min(MemoryBudget.OfProcess.Plan.Bytes / 16, 2L << 30));
 
     /// <summary>Why a bucket's head cannot be read. It shares its record with the last pages, so damage often takes both.</summary>
     private readonly ConcurrentDictionary<string, string> _lostHeads = [];
@@ -178,6 +182,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     {
         AllowsNewFormats = () => _self.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
         ExpiryClock = _expiryClock,
+            Cache = _cache,
         ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
             Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
     });

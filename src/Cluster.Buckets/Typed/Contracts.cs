@@ -24,7 +24,8 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
     public JsonSerializerOptions Writing =>
         field ??= With(ValueConverters.ForWriting(mapping.IsNative, Reading.NumberHandling), new(Reading));
 
-    private JsonSerializerOptions Reading => field ??= With(ValueConverters.ForReading(mapping.IsNative), _fields.Apply(_rules.Apply));
+    private JsonSerializerOptions Reading => field ??= With(
+        ValueConverters.ForReading(mapping.IsNative, mapping.IsExact), _fields.Apply(_rules.Apply));
 
     /// <summary>Fails if two fields that differ in case meet in one member.</summary>
     private JsonSerializerOptions Strict => field ??= With([], new(Reading) { AllowDuplicateProperties = false });

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets.Typed;
 
@@ -23,6 +24,17 @@ internal static partial class ExactConverters
 
     /// <summary>The field for the key of a dictionary. No key may become an operator, a type wrapper or a path.</summary>
     public static string EscapeKey(string key) => Special().Replace(Whole(key), found => $"%{(int)found.Value[0]:X2}");
+
+    /// <summary>Fails on BSON with an object that would be taken for a typed value, such as {"$date": …}.</summary>
+    public static BsonValue WithoutWrappers(BsonValue value, int depth = 1)
+    {
+        RawBson.CheckDepth(depth);
+        if ((value as BsonDocument)?.Names.FirstOrDefault(JsonInput.IsWrapper) is { } name) throw WrapperIn(name);
+        foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) WithoutWrappers(part, depth + 1);
+        return value;
+    }
+
+    private static JsonException WrapperIn(string name) => new($"JSON with the name {name} would not load as it is; store it as a string");
 
     [GeneratedRegex(@"^\$|[.\x00]|%(?=2[45E]|00)")]
     private static partial Regex Special();
@@ -171,7 +183,7 @@ internal static partial class ExactConverters
             for (var reader = new Utf8JsonReader(json); reader.Read();)
             {
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.GetString() is { } name && JsonInput.IsWrapper(name))
-                    throw new JsonException($"JSON with the name {name} would not load as it is; store it as a string");
+                    throw WrapperIn(name);
             }
 
             writer.WriteRawValue(json, skipInputValidation: true);

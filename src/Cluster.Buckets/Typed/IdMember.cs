@@ -74,7 +74,8 @@ internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)
     {
         if (AreSame(own, key)) return;
         throw BucketException.Invalid(
-            $"an object has the id {own}, but the _id {key}; Version3 needs them equal, and Convert replaces a generated _id");
+            $"an object has the id {own}, but the _id {key}; Version3 needs them equal. Mapping = Version2 loads it as it is, "
+            + "and Convert replaces a generated _id");
     }
 
     /// <summary>New objects would overwrite each other.</summary>

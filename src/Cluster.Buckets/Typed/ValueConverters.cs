@@ -9,10 +9,11 @@ namespace Cluster.Buckets.Typed;
 /// <summary>The values that JSON lacks. They are written as Extended JSON. Most are read from plain JSON without a converter.</summary>
 internal static class ValueConverters
 {
-    public static IEnumerable<JsonConverter> ForReading(bool native)
+    public static IEnumerable<JsonConverter> ForReading(bool native, bool isExact = false)
     {
         yield return new ObjectIdConverter();
-        yield return new Wrapper<BsonValue>(value => JsonText.OfValue(value, JsonForm.Exact), value => value);
+        yield return new Wrapper<BsonValue>(
+            value => JsonText.OfValue(isExact ? ExactConverters.WithoutWrappers(value) : value, JsonForm.Exact), value => value);
         yield return new Wrapper<Decimal128>(Decimal, value => value switch
         {
             { IsNumeric: true } => value.ToDecimal128(),

@@ -25,7 +25,20 @@ function browser(buckets, parameters, left) {
   const [bucket, result] = [select(buckets, parameters.get('bucket')), new Outlet(left)];
   const filter = input({ placeholder: '{"city": "London"}', value: parameters.get('filter') ?? '' });
   const sort = input({ placeholder: '-age', value: parameters.get('sort') ?? '' });
+  const collection = select([]);
+  const collectionField = field('Collection', collection);
+  collectionField.hidden = true;
   let layout = 'Formatted';
+
+  /** Offers a bucket's collections, and returns the chosen one. @param {string} name @param {AbortSignal} signal */
+  async function chooseCollection(name, signal) {
+    /** @type {{ collections?: string[] }} */
+    const { collections } = await ask(`buckets/${name}`, {}, { signal });
+    const wanted = collection.value || parameters.get('collection');
+    fill(collection, (collections ?? []).map(own => h('option', { value: own, selected: own === wanted }, own)));
+    collectionField.hidden = !collections?.length;
+    return collections && collection.value;
+  }
 
   /** @param {string[]} documents @param {string} range */
   function listOf(documents, range) {
@@ -41,11 +54,14 @@ function browser(buckets, parameters, left) {
 
   function find() {
     const [name, query] = [bucket.value, { filter: filter.value.trim() || undefined, sort: sort.value.trim() || undefined }];
-    remember('buckets', { bucket: name, ...query });
     /** @param {number[]} trail Offsets. @returns {HTMLElement} */
     const show = trail => result.load(async signal => {
       const offset = trail.at(-1) ?? 0;
-      const response = await request(`buckets/${name}/find`, { ...query, offset, limit: documentsMax + 1 }, { signal });
+      const chosen = await chooseCollection(name, signal);
+      remember('buckets', { bucket: name, collection: chosen, ...query });
+      if (chosen === '') return card('Documents', '', empty('No collections', 'All collections of this bucket were dropped.'));
+      const page = { ...query, collection: chosen, offset, limit: documentsMax + 1 };
+      const response = await request(`buckets/${name}/find`, page, { signal });
       const { documents, isCut, hasMore } = await pageOf(response);
       const end = offset + documents.length;
       const pages = pager(trail, hasMore ? end : null, show);
@@ -58,7 +74,9 @@ function browser(buckets, parameters, left) {
   }
 
   bucket.onchange = find;
-  return h('div', 'stack', form('Query', find, field('Bucket', bucket), field('Filter', filter), field('Sort', sort)), find());
+  collection.onchange = find;
+  const fields = [field('Bucket', bucket), collectionField, field('Filter', filter), field('Sort', sort)];
+  return h('div', 'stack', form('Query', find, ...fields), find());
 }
 
 /** @type {Page} */

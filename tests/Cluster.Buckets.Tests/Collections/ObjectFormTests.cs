@@ -37,6 +37,7 @@ public sealed class ObjectFormTests : StoreTest
         await AssertRefusedAsync<object>(5);
         await AssertRefusedAsync("half \uD83D");
         await AssertRefusedAsync(JsonNode.Parse("""{"$date": 5}"""));
+        await AssertRefusedAsync(new BsonDocument("a", new BsonDocument("$date", 5)));
         await AssertRefusedAsync(new Stack<int>([1, 2]));
         await AssertRefusedAsync(new Counter().Count());
         await AssertRefusedAsync(loop);

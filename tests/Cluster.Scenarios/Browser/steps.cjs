@@ -69,6 +69,13 @@ const steps = {
     await visitor.sees('1 document');
     await visitor.sees(markup);
     await visitor.audit('buckets');
+    for (const name of ['Order', 'User']) {
+      const body = JSON.stringify({ of: `the collection ${name}` });
+      assert((await fetch(`${url}/api/buckets/shop/documents?collection=${name}`, { method: 'POST', body })).ok);
+    }
+    await visitor.open('buckets?bucket=shop&collection=User');
+    await visitor.sees('the collection User');
+    await visitor.audit('collections');
   },
 
   async stores(visitor) {

@@ -65,6 +65,11 @@ assert call("getDistinctValues", {"field": "n"}) == call("getDistinctValuesByUrl
 call("setExpiry", {"field": "at", "seconds": 60})
 call("runTransaction", {"commands": [{"command": "insert", "documents": [{}]}]})
 call("dropIndex", {"fields": "a"})
+names["bucket"] = "store"
+assert call("postDocuments", {"a": 1}, collection="Order")["ids"] == [1]
+assert call("getBucket")["collections"] == ["Order"]
+assert call("dropCollection", {"collection": "Order"})["existed"]
+names["bucket"] = "b"
 call("findDocumentsByUrl", filter='{"a": 1}', sort="-a", pick="a", local="true")
 call("runCommands", {"commands": ["SET k v", "MGET k"]})
 call("runCommands", {"commands": ["SET k v"], "watch": "k", "expect": [{"command": "GET k", "reply": "v"}]})

@@ -23,6 +23,9 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
 
     public JsonForm Form { get; init; }
 
+    /// <summary>Null for the bucket's own documents.</summary>
+    public string? Collection { get; init; }
+
     /// <summary>Whether the last command has failed after it may have been committed.</summary>
     public bool IsInDoubt { get; private set; }
 
@@ -32,6 +35,7 @@ internal sealed class BucketTarget(string location, CancellationToken cancellati
     public async Task RunAsync(string command, BsonDocument arguments, Action<string> print)
     {
         cancellation.ThrowIfCancellationRequested();
+        if (Collection is not null) arguments[CollectionCommands.Argument] = Collection;
         try
         {
             if (location.Contains("://", StringComparison.Ordinal)) await PostAsync(command, arguments, print).ConfigureAwait(false);

@@ -25,7 +25,9 @@ internal static class BucketVerb
             Query("count", "count", "Counts the matching documents."), Query("explain", "explain", "Runs a query and prints its plan."),
             Change("update", "Changes the matching documents."), Change("delete", "Deletes the matching documents."), Index(),
             Query("distinct", "distinct", "Prints the different values of a field."), Expiry(),
-            Plain("status", "Prints the counts and the indexes."), Plain("verify", "Checks all pages, documents and indexes."),
+            Plain("status", "Prints the counts, the indexes and the collections."),
+            Plain(CollectionCommands.Drop, "Removes the collection with its documents and indexes."),
+            Plain("verify", "Checks all pages, documents and indexes."),
             Plain("vacuum", "Rewrites the bucket without free space."),
         ];
         foreach (var verb in verbs) group.Add(verb);
@@ -137,6 +139,11 @@ internal static class BucketVerb
         var local = new Option<bool>("--local") { Description = "Reads that node's copy, which needs no quorum and may be behind." };
         bool reads = name == "export" || BucketCommands.Reads.Contains(name);
         if (reads) verb.Add(local);
+        var collection = new Option<string?>("--collection")
+        {
+            Description = "The collection, in a bucket that has collections.", Required = name == CollectionCommands.Drop,
+        };
+        if (name is not ("verify" or "vacuum")) verb.Add(collection);
         verb.SetAction(async (parsed, cancellation) =>
         {
             using var interrupt = new StopSignals(cancellation);
@@ -152,6 +159,7 @@ internal static class BucketVerb
                 using var target = new BucketTarget(parsed.GetValue(bucket)!, interrupt.Token)
                 {
                     IsLocal = reads && parsed.GetValue(local), Form = name == "export" ? JsonForm.Exact : JsonForm.Relaxed,
+                    Collection = parsed.GetValue(collection),
                 };
                 await run(parsed, target, interrupt.Token).ConfigureAwait(false);
                 return ExitCode.Ok;

@@ -16,6 +16,9 @@ internal static class BucketOperations
     private static readonly ApiField RequestId = Text("requestId", "A UUID of version 7. A repeat with it gets the first reply.");
     private static readonly ApiField IndexFields = Text("fields", "Such as city,-age.").Required();
 
+    private static readonly ApiField Collection = Text("collection", "The collection, in a bucket that has collections.");
+    private static readonly ApiField IfVersion = Text("ifVersion", "Fail unless the document has this version, or with * any.");
+
     private static readonly ApiField[] Reading =
         [Flag("local", "Read without a quorum. The result may be old."), Flag("exact", "Wrap 64-bit integers in $numberLong.")];
 
@@ -32,11 +35,16 @@ internal static class BucketOperations
     private static readonly ApiBody Existed = Result(Flag("existed", "Whether it was there before."));
     private static readonly ApiBody Deleted = Result(Number("deleted", "How many documents."));
 
-    private static readonly ApiBody Status = Result(
+    private static readonly ApiField[] StatusFields =
+    [
         Number("documents", "How many it has."), new("indexes", "array", "Each with fields, unique and sparse."),
         Number("sequence", "The last commit."), Number("firstChange", "The oldest retained change."), Number("lastChange", "The newest."),
         Text("changeCursor", "The cursor of the newest."), Number("pages", "Pages of the file."), Number("freePages", "The unused ones."),
-        Number("walBytes", "The size of the copy's WAL."), Flag("isReplica", "Whether the copy is a replica."));
+        Number("walBytes", "The size of the copy's WAL."), Flag("isReplica", "Whether the copy is a replica."),
+    ];
+
+    private static readonly ApiBody Status =
+        Of([.. StatusFields.Select(field => field.Required()), new("collections", "array", "Their names, if it has collections.")]);
 
     private static readonly ApiField[] Change =
     [
@@ -44,7 +52,15 @@ internal static class BucketOperations
         Text("cursor", "Pass it as after to go on."), new("document", "object", "The new document."),
     ];
 
-    public static ApiOperation? Describe(string method, string path) => (method, path.Split('/')[1..]) switch
+    public static ApiOperation? Describe(string method, string path) => Route(method, path) switch
+    {
+        // The body of such a route is a document, so its collection is a parameter.
+        { Id: "postDocuments" or "getDocument" or "putDocument" or "deleteDocument" } own =>
+            own with { Query = [.. own.Query, Collection] },
+        var other => other,
+    };
+
+    private static ApiOperation? Route(string method, string path) => (method, path.Split('/')[1..]) switch
     {
         (_, not ["api", "buckets", ..]) => null,
         ("GET", [_, _]) => new("listBuckets", "The buckets", Result(new ApiField("buckets", "array", "Their names."))),
@@ -64,9 +80,18 @@ internal static class BucketOperations
         _ => null,
     };
 
-    private static ApiOperation? Command(string name) => name switch
+    private static ApiOperation? Command(string name) => (name, OnDocuments(name)) switch
     {
-        "find" => new("findDocuments", "Stream the matching documents", Lines, Query),
+        (CollectionCommands.Drop, _) => new("dropCollection", "Remove a collection", Existed, Collection.Required()),
+        (not ("verify" or "vacuum" or "transaction" or "set-expiry"), { } own) => own with { Query = [.. own.Query, Collection] },
+        (_, var other) => other,
+    };
+
+    private static ApiOperation? OnDocuments(string name) => name switch
+    {
+        "find" => new(
+            "findDocuments", "Stream the matching documents", Lines,
+            [.. Query, Flag("versions", "Return each as an object with its version and document.")]),
         "count" => new("countDocuments", "Count the matches", Result(Number("count", "How many.")), Query),
         "distinct" => new(
             "getDistinctValues", "The different values of a field", Result(new ApiField("values", "array", "In ascending order.")),
@@ -83,7 +108,7 @@ internal static class BucketOperations
         "insert" => new("insertDocuments", "Insert documents", Inserted, new ApiField("documents", "array", "Objects.").Required()),
         "replace" => new(
             "replaceDocument", "Replace a document", Existed, new ApiField("id", null, "Its _id.").Required(),
-            new ApiField("document", "object", "The new one.").Required(), Flag("upsert", "Insert it if it is missing.")),
+            new ApiField("document", "object", "The new one.").Required(), Flag("upsert", "Insert it if it is missing."), IfVersion),
         "update" => new(
             "updateDocuments", "Change the matches",
             Of(Number("matched", "How many documents.").Required(), new ApiField("insertedId", null, "The _id that an upsert has added.")),
@@ -91,7 +116,7 @@ internal static class BucketOperations
         "find-and-modify" => new(
             "findAndModify", "Change or delete the first match, and return it", Result(new ApiField("document", null, "Null if none.")),
             [Filter.Required(), Update, Upsert, Flag("new", "Return the result."), Flag("remove", "Delete it."), .. Selection, .. Shape]),
-        "delete" => new("deleteDocuments", "Delete the matches", Deleted, [Filter.Required(), Expect, .. Selection]),
+        "delete" => new("deleteDocuments", "Delete the matches", Deleted, [Filter.Required(), Expect, IfVersion, .. Selection]),
         "index" => new(
             "createIndex", "Create an index", Of(Flag("created", "It is new.").Required(), Flag("newBucket", "So is the bucket.")),
             IndexFields, Flag("unique", "Refuse equal keys."), Flag("sparse", "Leave out documents without the fields.")),

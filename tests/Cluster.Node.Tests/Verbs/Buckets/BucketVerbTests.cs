@@ -33,6 +33,20 @@ public sealed class BucketVerbTests : IDisposable
         Assert.Contains("page 1", await RunAsync(1, "verify"));
     }
 
+    [Fact]
+    public async Task Each_verb_works_on_the_collection_that_it_names()
+    {
+        string file = Bucket + ".json";
+        await File.WriteAllTextAsync(file, """{"n": 5} {"n": 6}""");
+        foreach (string name in new[] { "Order", "User" }) await RunAsync(0, "import", file, "--collection", name);
+        Assert.Equal("""{"deleted":1}""", await RunAsync(0, "delete", """{"n": 5}""", "--collection", "User"));
+        Assert.Equal("""{"_id":2,"n":6}""", await RunAsync(0, "export", "--collection", "User"));
+        Assert.Contains("has collections", await RunAsync(2, "export"));
+        Assert.Equal("""{"existed":true}""", await RunAsync(0, "drop-collection", "--collection", "User"));
+        Assert.EndsWith(""","collections":["Order"]}""", await RunAsync(0, "vacuum"));
+        Assert.StartsWith("""{"documents":2,""", await RunAsync(0, "status", "--collection", "Order"));
+    }
+
     [Theory]
     [InlineData("utf-16")]
     [InlineData("utf-16BE")]

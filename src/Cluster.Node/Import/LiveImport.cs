@@ -280,7 +280,9 @@ internal sealed class LiveImport(SourceServers source, TargetCluster cluster, Im
             bool isInStep = _followers.Zip(earlier).All(pair => pair.First.Committed >= pair.Second.Offset), wasInStep = _isInStep;
             (_isInStep, _copies, earlier) = (wasInStep || isInStep, isInStep ? 0 : _copies, masters);
             if (isInStep && !wasInStep && !ends)
-                options.Log.Say("in step with the source. Clients can switch: stop its writers, then press Ctrl-C here to finish");
+                options.Log.Say(source.Evictions.Count > 0 && !options.IsPartial
+                    ? "in step with the source, but the keys that it has evicted are missing on both sides"
+                    : "in step with the source. Clients can switch: stop its writers, then press Ctrl-C here to finish");
             options.Log.Show(isCopied ? $"lag: {lag} bytes" : $"copying: {_followers.Sum(follower => follower.ReceivedBytes) >> 20} MiB");
             for (int i = 0; ends && isCopied && i < masters.Length; i++) _followers[i].EndAt(masters[i].Offset);
         }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Cluster.Node.Verbs;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.Output;
@@ -7,6 +8,9 @@ if (Array.Exists(args, argument => argument.StartsWith(SqlDatabase.SqlServer, St
 {
     AppContext.SetSwitch("System.Globalization.Invariant", false);
     AppContext.SetSwitch("System.Globalization.PredefinedCulturesOnly", false);
+
+    // Text for other systems, such as the minus sign in a query, must not follow the user's locale.
+    CultureInfo.DefaultThreadCurrentCulture = CultureInfo.DefaultThreadCurrentUICulture = CultureInfo.InvariantCulture;
 }
 
 return await StandardStreams.RunAsync(() => ClusterProgram.RunAsync(args, Console.Out, Console.Error));

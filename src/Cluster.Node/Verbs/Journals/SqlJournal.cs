@@ -91,7 +91,8 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
     {
         for (int limit = table == _journal ? 100 : 4; ;)
         {
-            var page = await table.Database.QueryAsync($"{where} {key} > {after} ORDER BY {key} {table.Database.Limit(limit)}", id, read);
+            string query = FormattableString.Invariant($"{where} {key} > {after} ORDER BY {key} {table.Database.Limit(limit)}");
+            var page = await table.Database.QueryAsync(query, id, read);
             foreach (var row in page)
             {
                 if (id is not null && row.Id != id) throw new InvalidDataException($"it takes '{row.Id}' for '{id}': use one spelling");

@@ -15,6 +15,11 @@ internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock c
     private const int SampleKeys = 512;
     private const int KeysPerVictim = 16;
 
+    /// <summary>
+    /// Under LFU a key that was just loaded has the frequency of one that nobody reads. So the low frequencies are graded by idle time too.
+    /// </summary>
+    private const int RareFrequencies = 8, IdleGrades = 21, OftenGrades = (byte.MaxValue - RareFrequencies) / 3 + 1;
+
     /// <summary>Bounds the search for a few keys with an expiry time among many without. It takes about a millisecond.</summary>
     private const long PassedKeysMax = 256 << 10;
 
@@ -86,7 +91,9 @@ internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock c
         return 1 + order switch
         {
             EvictionOrder.LeastRecent => long.Log2(idle),
-            EvictionOrder.LeastFrequent => (byte.MaxValue - frequency) / 2,
+            EvictionOrder.LeastFrequent => frequency < RareFrequencies
+                ? OftenGrades + (RareFrequencies - 1 - frequency) * IdleGrades + Math.Min(long.Log2(idle), IdleGrades - 1)
+                : (byte.MaxValue - frequency) / 3,
             EvictionOrder.NearestExpiry => 64 - long.Log2(Math.Max(0, key.ExpiresAt - clock.Now) / 1_000_000),
             _ => 0,
         };

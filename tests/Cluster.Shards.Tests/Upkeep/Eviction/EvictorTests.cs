@@ -145,6 +145,23 @@ public sealed class EvictorTests : PartTestKit
     }
 
     [Fact]
+    public void Under_lfu_new_keys_stay_while_another_shard_has_old_ones_of_the_same_frequency()
+    {
+        Fill(100);
+        Pass(seconds: 30);
+        var other = Node.Services.Directory[1];
+        other.ReportedSize = new ShardSize(50_000, 0, 300, 15_000);
+        Evict(long.MaxValue / 2, "allkeys-lfu");
+        other.Coldness = Node.Cell.Coldness;
+
+        Run("flushall");
+        Fill(3000);
+        Pass(seconds: 1);
+        Evict(Shares.LiveBytes - 20_000, "allkeys-lfu");
+        Assert.Equal(3000, Store.CountWithPending());
+    }
+
+    [Fact]
     public void A_colder_shard_that_does_not_evict_cannot_lift_the_bound()
     {
         var other = Node.Services.Directory[1];

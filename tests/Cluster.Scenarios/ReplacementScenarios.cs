@@ -71,7 +71,7 @@ public class ReplacementScenarios(ITestOutputHelper output)
             using var client = cluster.Living.First().Connect();
             await load.VerifyAsync(client);
             var order = await client.CallAsync("CLUSTER", "DRAIN", cluster.Living.First().Name);
-            Assert.StartsWith("TRYAGAIN the meta shard has no leader: a majority of ", order.Text);
+            Assert.Matches("^(TRYAGAIN |UNKNOWN .*\\()the meta shard has no leader: a majority of ", order.Text);
         }
         catch
         {

@@ -7,6 +7,7 @@ namespace Cluster.Actors.Topology;
 /// <summary>
 /// The administrative requests of this node's clients, on their way to the meta shard's leader. Each is idempotent, so it is simply sent
 /// again until it has a reply or times out. Owned by the topology actor.
+/// Invariant (G4): a client gets a refusal only if every copy that was sent has been refused. Otherwise it gets UNKNOWN with the cause.
 /// </summary>
 /// <param name="wake">Makes the owner call <see cref="Dequeue"/>. Any thread.</param>
 /// <param name="trySend">Returns false if no leader is known.</param>
@@ -31,22 +32,22 @@ internal sealed class AdminRequests(
     public void Stop()
     {
         Queue?.Detach(wake);
-        // The request may have been applied, but is safe to repeat.
-        foreach (var given in _orders.Values) Answer(given.Batch, "TRYAGAIN the node is stopping: send the command to another node");
-        _orders.Clear();
+        foreach (var given in _orders.Values.ToArray()) Fail(given, "TRYAGAIN the node is stopping: send the command to another node");
     }
 
     public void Dequeue()
     {
         var queue = Queue!;
         queue.BeginDrain();
-        while (queue.TryTake(out var batch))
-        {
-            var given = new PendingAdminRequest(batch, AdminRequest.Of(batch, NextNumber()), clock.Now);
-            _orders.Add(given.Order.Number, given);
-        }
-
+        while (queue.TryTake(out var batch)) Add(batch);
         Retry(clock.Now);
+    }
+
+    /// <summary>The next <see cref="Retry"/> sends it.</summary>
+    public void Add(CommandBatch batch)
+    {
+        var given = new PendingAdminRequest(batch, AdminRequest.Of(batch, NextNumber()), clock.Now);
+        _orders.Add(given.Order.Number, given);
     }
 
     public void Retry(long now)
@@ -56,14 +57,14 @@ internal sealed class AdminRequests(
         {
             if (now - given.GivenAt >= (long)node.Membership.AdminTimeout.TotalMicroseconds)
             {
-                _orders.Remove(given.Order.Number);
-                Answer(given.Batch, given.Waits ?? $"TRYAGAIN the meta shard has no leader: "
+                Fail(given, given.Refusal ?? given.Waits ?? $"TRYAGAIN the meta shard has no leader: "
                     + $"a majority of {string.Join(", ", content().MetaVoters.Select(NameOf))} is needed, start those that are down");
             }
-            else if (now - given.SentAt >= RetryMicros && (given.IsAdmitted || Admit(given, now)))
+            else if (given.Refusal is null && now - given.SentAt >= RetryMicros && (given.IsAdmitted || Admit(given, now)))
             {
                 given.SentAt = now;
-                if (!trySend(given.Order)) given.SentAt = now - RetryMicros;
+                if (trySend(given.Order)) given.Unanswered++;
+                else given.SentAt = now - RetryMicros;
             }
         }
     }
@@ -77,18 +78,29 @@ internal sealed class AdminRequests(
     public void OnReply(AdminReply done)
     {
         if (!_orders.TryGetValue(done.Number, out var given)) return;
-        // Leader changes, raises and missing reports are transient, so retry until the timeout. These texts come from other builds too and
-        // must not change.
-        if (done.Error == TopologyActor.MetaMoved) return;
-        if (done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal)
-            || done.Error.StartsWith(AdminRules.Unconfirmed, StringComparison.Ordinal))
+        if (done.Error.Length == 0)
         {
-            given.Waits = done.Error;
+            _orders.Remove(done.Number);
+            Answer(given.Batch, "");
             return;
         }
 
-        _orders.Remove(done.Number);
-        Answer(given.Batch, done.Error);
+        // Leader changes, raises and missing reports are transient, so retry until the timeout. These texts come from other builds too and
+        // must not change. A leader that has lost its term may have logged the request first, and a raise has begun.
+        bool hasMoved = done.Error == TopologyActor.MetaMoved;
+        bool isRaising = done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal);
+        given.Unanswered--;
+        given.MayHaveRun |= hasMoved || isRaising;
+        if (isRaising || done.Error.StartsWith(AdminRules.Unconfirmed, StringComparison.Ordinal)) given.Waits = done.Error;
+        else if (!hasMoved) given.Refusal = done.Error;
+        if (given is { Refusal: { } refusal, Unanswered: <= 0 }) Fail(given, refusal);
+    }
+
+    private void Fail(PendingAdminRequest given, string error)
+    {
+        _orders.Remove(given.Order.Number);
+        bool isDefinite = given is { Unanswered: <= 0, MayHaveRun: false };
+        Answer(given.Batch, isDefinite ? error : $"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({error[(error.IndexOf(' ') + 1)..]})");
     }
 
     /// <summary>Returns false if the request is answered, or waits for reports.</summary>
@@ -125,6 +137,15 @@ internal sealed class AdminRequests(
 
         /// <summary>The leader's last retryable reply, if any.</summary>
         public string? Waits { get; set; }
+
+        /// <summary>The leader's final reply to one copy. No more are sent then, but another may still succeed.</summary>
+        public string? Refusal { get; set; }
+
+        /// <summary>The copies that were sent and have no reply.</summary>
+        public int Unanswered { get; set; }
+
+        /// <summary>The reply to a copy has left open whether it takes effect.</summary>
+        public bool MayHaveRun { get; set; }
 
         /// <summary>Only a wish for a move has to pass the <see cref="MoveAdmission"/>.</summary>
         public bool IsAdmitted { get; set; } = order.Wish is null;

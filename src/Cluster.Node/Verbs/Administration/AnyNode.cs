@@ -17,6 +17,7 @@ internal sealed class AnyNode(string first) : IDisposable
         _addresses.AddRange([.. addresses.Select(address => scheme + address).Except(_addresses)]);
     }
 
+    /// <summary>The command must be safe to repeat.</summary>
     /// <exception cref="NodeRefusedException">A node has refused the command for good.</exception>
     /// <exception cref="TimeoutException">No node could answer for a minute.</exception>
     public async Task<string> CallAsync(string[] command, CancellationToken cancellation)
@@ -25,7 +26,7 @@ internal sealed class AnyNode(string first) : IDisposable
         {
             var reply = await TryAsync(command, cancellation).ConfigureAwait(false);
             if (!reply.IsError) return reply.Text;
-            if (reply.Text.Split(' ')[0] is not ("TRYAGAIN" or "LOADING")) throw new NodeRefusedException(reply.Text);
+            if (reply.Text.Split(' ')[0] is not ("TRYAGAIN" or "LOADING" or "UNKNOWN")) throw new NodeRefusedException(reply.Text);
             if (TimeProvider.System.GetElapsedTime(since) > Patience) throw new TimeoutException(reply.Text.Split(' ', 2)[^1]);
             Dispose();
             _at = (_at + 1) % _addresses.Count;

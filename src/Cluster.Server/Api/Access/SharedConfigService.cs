@@ -168,7 +168,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
             Refresh();
             if (OwnReceipt() is { } receipt && receipt.Stamp == _stamp) return (null, receipt.Deleted);
             if (error is null) return ("TRYAGAIN a change from before this node's restart came first", 0);
-            if (error.StartsWith("ERR ", StringComparison.Ordinal)) return (error, 0);
+            if (error.Split(' ')[0] is "ERR" or "UNKNOWN") return (error, 0);
             return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({error.Replace("TRYAGAIN ", "", StringComparison.Ordinal)})", 0);
         }
         finally

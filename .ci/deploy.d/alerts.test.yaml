@@ -162,6 +162,19 @@ tests:
             exp_annotations:
               summary: a could not restore the archive. Read that node's log.
 
+  - name: the restorable moment stays at the start
+    interval: 1m
+    input_series:
+      - {series: 'cluster_archive_restorable_timestamp_seconds{job="cluster", instance="a"}', values: 1x60}
+    alert_rule_test:
+      - {eval_time: 34m, alertname: ClusterNotRestorable}
+      - eval_time: 38m
+        alertname: ClusterNotRestorable
+        exp_alerts:
+          - exp_labels: {severity: critical, job: cluster}
+            exp_annotations:
+              summary: The archive cannot restore the latest state. `cluster status` names the last moment that it can, and the remedy.
+
   - name: a certificate has 21 days and 10 minutes left at the start
     interval: 1m
     input_series:

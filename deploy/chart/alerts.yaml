@@ -49,7 +49,8 @@ groups:
       - alert: ClusterAlarm
         expr: |
           max by (job, kind) (cluster_alarms{job="cluster",
-            kind!~"no-leader|disk-full|writes-stopped|damaged|diverged|records-lost|replica-stopped|node-down|replica-out|few-copies"}) > 0
+            kind!~"no-leader|disk-full|writes-stopped|damaged|diverged|records-lost|replica-stopped|node-down|replica-out|few-copies",
+            kind!~"unrestorable|test-restore"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -70,6 +71,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The archive lacks writes that are more than five minutes old. Run `cluster archive status`.
+
+      # The moment moves with each check, so this age must be above cluster.archive.check-interval.
+      - alert: ClusterNotRestorable
+        expr: |
+          time() - max by (job) (cluster_archive_restorable_timestamp_seconds{job="cluster"}) > 1800
+            or max by (job) (cluster_alarms{job="cluster", kind=~"unrestorable|test-restore"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The archive cannot restore the latest state. `cluster status` names the last moment that it can, and the remedy.
 
       - alert: ClusterTestRestoreFailed
         expr: increase(cluster_archive_test_restore_failures_total{job="cluster"}[1h]) > 0

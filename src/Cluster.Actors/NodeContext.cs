@@ -10,6 +10,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Reports;
 using Cluster.Storage;
 
@@ -57,6 +58,8 @@ public sealed class NodeContext
 
     /// <summary>The disk hangs or fails, so other nodes should lead. It must not block.</summary>
     internal Func<bool> IsDiskUnfit { get; init; } = static () => false;
+
+    internal LastingFailures Failures { get; init; } = new();
 
     internal NodeAddresses Addresses { get; } = new();
 

@@ -222,6 +222,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         {
             Topology = () => _node.Topology?.Content ?? first,
             IsTopologyCurrent = () => _node.IsTopologyCurrent,
+            Failures = _node.Failures,
             Time = _node.Time,
             TimeOfDay = _node.Clocks.Hybrid.TimeOfDay,
         };

@@ -1,3 +1,5 @@
+using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
@@ -12,6 +14,18 @@ public sealed record ArchiveReport(
     string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
 {
     public static readonly ArchiveReport None = new(null, false, [], []);
+
+    /// <inheritdoc cref="RestoreWatch.Verdict"/>
+    internal Restorability? Restorable { get; init; }
+
+    /// <summary>The last check has found a problem that may still pass by itself.</summary>
+    internal bool IsInDoubt { get; init; }
+
+    /// <summary>It has not been well for longer than a change of leader takes.</summary>
+    internal bool IsAiling { get; init; }
+
+    /// <inheritdoc cref="RequestForecast"/>
+    internal StoreRequests? MonthlyRequests { get; init; }
 
     /// <summary>Everything that is led here is archived, and nothing fails.</summary>
     public bool IsWell =>
@@ -40,6 +54,14 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
 
     /// <summary>Why the monitor got no ping, or null. That is no failure of archiving.</summary>
     internal string? HeartbeatFailure { get; set; }
+
+    internal ContentChecks Contents { get; } = new(settings.VerifyInterval);
+
+    /// <summary>When a test restore last succeeded on this node, in µs since 1970; 0 if none has.</summary>
+    internal long TestRestoredAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Why the last test restore on this node has failed, or null.</summary>
+    internal string? TestRestoreFailure { get; set; }
 
     internal int SnapshotsWanted => _snapshotsWanted;
 

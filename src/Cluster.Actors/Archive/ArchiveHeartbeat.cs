@@ -18,6 +18,7 @@ internal sealed class ArchiveHeartbeat(ArchiveContext archive) : IDisposable
     /// <summary>A heartbeat URL is configured and archiving is healthy.</summary>
     public bool HasGoodNews =>
         archive.Settings.HeartbeatUrl is not null && archive.Report is { IsWell: true, Address: not null }
+        && archive.Report.Restorable?.Problem is null && archive.TestRestoreFailure is null
             && archive.Report.Shards.All(shard => shard.GapAge <= GapMax);
 
     public async Task BeatAsync(CancellationToken cancellation)

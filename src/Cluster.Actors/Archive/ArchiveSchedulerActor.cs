@@ -23,6 +23,12 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     /// <summary>For 30 s after a machine crash, the conflicting lease is that of this node's previous process.</summary>
     private const long ExcludedMicros = 60_000_000;
 
+    /// <summary>A new leader is behind until it has found its position, and a task may fail because its shard has just moved.</summary>
+    private const long AilingMicros = 10_000_000;
+
+    /// <summary>A check waits this long after a change, so that it sees the uploads which follow it.</summary>
+    private const long CheckDelayMicros = 2_000_000;
+
     /// <summary>Coalesces the slot replies of many shards into one pass.</summary>
     private const long SoonMicros = 20_000;
 
@@ -35,7 +41,6 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     /// <summary>Retention reads every small object in the archive, so it should not start during a failover.</summary>
     private const long FirstClearingMicros = 600_000_000;
 
-    private static readonly TimeSpan InfoInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ClearingInterval = TimeSpan.FromHours(6);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
@@ -47,6 +52,10 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly ArchiveRound _takeover;
     private readonly ArchiveRound _newest;
     private readonly ArchiveRound _info;
+    private readonly ArchiveRound _check;
+    private readonly ArchiveRound _contents;
+    private readonly RestoreWatch _watch;
+    private readonly RequestForecast _forecast = new();
     private readonly ShardDirectory _directory;
     private readonly ArchiveHeartbeat _heartbeat;
     private readonly ArchiveSlots _slots;
@@ -62,6 +71,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private long _wakeAt = long.MaxValue;
     private long _warnedAt = long.MinValue / 2;
     private long? _excludedAt;
+    private long? _unwellAt;
+    private bool _wantsCheck;
     private bool _hasNewShards;
     private bool _failing;
     private bool _missingReported;
@@ -76,6 +87,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         _slots = new ArchiveSlots((shard, request) => context.ActorSelection($"../{NodeGuardian.ShardName(shard)}").Tell(request, self));
         _snapshots = new SnapshotQueue(archive.Settings.SnapshotInterval);
         _led = new Leaderships(node, shards, _slots, _snapshots);
+        _watch = new RestoreWatch(archive.Settings);
         _snapshotsWanted = archive.SnapshotsWanted;
         var rpo = archive.Settings.RpoTarget;
         bool MayUpload() => _archiver.MayUpload;
@@ -84,15 +96,16 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         bool SpeaksForAll() => _archiver.MayUpload && _node.LeadsMeta;
         _rounds =
         [
-            new("renewing the lease", LeaseInterval, Quietly(_archiver.RenewLeaseAsync)),
-            new("finding the archived position", rpo / 2, Quietly(_archiver.TakeOverAsync)),
-            new("uploading the newest records", new TailUploadSchedule(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
+            _lease = new("renewing the lease", LeaseInterval, Quietly(_archiver.RenewLeaseAsync)),
+            _takeover = new("finding the archived position", rpo / 2, Quietly(_archiver.TakeOverAsync)),
+            _newest = new("uploading the newest records", new TailUploadSchedule(rpo).Next, _archiver.UploadTailsAsync, MayUpload),
             new("whole segments", Second, _archiver.UploadSegmentsAsync, MayUpload),
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
-            new("checking archived objects",
-                archive.Settings.CheckInterval, Quietly(_archiver.CheckArchivedAsync), MayUpload,
-                _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
-            new("writing the cluster info", InfoInterval, UploadInfoAsync, SpeaksForAll),
+            _check = new("checking archived objects", took => took + _watch.Pause, Quietly(_archiver.CheckArchivedAsync),
+                () => MayUpload() && _led.Sources.Count > 0, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
+            _contents = new("verifying archived contents", Second, VerifyAsync, () => MayUpload() && _watch.Verdict is not null
+                && archive.Contents.Due(archive.Report.Shards, _archiver.Now).Count > 0),
+            _info = new("writing the cluster info", archive.Settings.CheckInterval, UploadInfoAsync, SpeaksForAll),
             new("reading the cluster info", Second / 4, Quietly(_archiver.ReadClusterInfoAsync),
                 () => MayUpload() && _directory.Map is { IsMoving: true } map && map.Moves > _archiver.DescribedMove),
             new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll,
@@ -100,7 +113,6 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             new("the heartbeat", took => took + (archive.HeartbeatFailure is null ? archive.Settings.HeartbeatInterval : 5 * Second),
                 BeatAsync, () => MayUpload() && _heartbeat.HasGoodNews),
         ];
-        (_lease, _takeover, _newest, _info) = (_rounds[0], _rounds[1], _rounds[2], _rounds[6]);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -148,6 +160,16 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         return _archiver.History != history;
     }
 
+    /// <summary>Returns true after damage, because a restore would now read other objects.</summary>
+    private async Task<bool> VerifyAsync(CancellationToken cancellation)
+    {
+        long began = _archiver.Now;
+        var shards = _archive.Contents.Due(_archive.Report.Shards, began);
+        if (shards.Count > 0 && !await _archiver.VerifyContentsAsync(shards, cancellation).ConfigureAwait(false)) return true;
+        _archive.Contents.Verified(shards, began);
+        return false;
+    }
+
     private async Task<bool> BeatAsync(CancellationToken cancellation)
     {
         try
@@ -179,6 +201,13 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             _archiver.Lead([.. _led.Sources]);
             _hasNewShards = true;
             _takeover.Hurry(_clock.Now);
+        }
+
+        // A check that is under way may have listed the store before the change.
+        if (_wantsCheck && !_check.IsRunning)
+        {
+            _wantsCheck = false;
+            _check.Hurry(_clock.Now + CheckDelayMicros);
         }
 
         foreach (var round in _rounds)
@@ -214,6 +243,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         if (ended.Error is null)
         {
+            if (ended.Round == _check) OnChecked();
+            _wantsCheck |= ended.Round == _contents;
             ended.Round.Succeeded(ended.More, _clock.Now);
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
@@ -240,6 +271,18 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         _warnedAt = _clock.Now;
         _log.Warning("archiving is stalled: {Cause} ({Step}); retrying in {Seconds:F1} s. Nothing is lost, because the log is retained. "
             + "CLUSTER ARCHIVE STATUS shows the backlog", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
+    }
+
+    private void OnChecked()
+    {
+        var (topology, before) = (_node.Topology, _watch.Verdict?.Problem);
+        var voters = topology is null || !_archiver.HoldsLease ? []
+            : topology.Content.Nodes.Where(node => topology.Hears(node.Id) && !topology.Content.IsReader(node.Id));
+        _watch.Take(_archiver.LastCheck!, voters.Select(static node => (node.Id, node.Name)), _clock.Now);
+        if (_watch.IsTroubled) _info.Hurry(_clock.Now);
+        if (_watch.Verdict!.Problem is { } problem && before is null)
+            _log.Error("the archive cannot restore the cluster: {Cause}", problem);
+        else if (_watch.Verdict.Problem is null && before is not null) _log.Info("the archive can restore the cluster again");
     }
 
     /// <summary>
@@ -274,7 +317,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     /// </summary>
     private void PublishHeadsSoon()
     {
-        _hasNewShards = false;
+        (_hasNewShards, _wantsCheck) = (false, true);
         _newest.Hurry(_clock.Now);
         _lease.Hurry(_clock.Now + (long)(_archive.Settings.RpoTarget * 2).TotalMicroseconds);
     }
@@ -290,9 +333,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         if (described.Shards is { } shards)
         {
-            _archive.Report = new ArchiveReport(
-                _archiver.Address, _archiver.IsExcluded, shards,
-                [.. _rounds.Where(round => round.IsFailing(_archiver.MayUpload)).Select(static round => $"{round.Name}: {round.Failure}")]);
+            if (_led.Sources.Count == 0) _watch.Clear();
+            var failures = _rounds.Where(round => round.IsFailing(_archiver.MayUpload)).Select(round => $"{round.Name}: {round.Failure}");
+            Publish(new ArchiveReport(_archiver.Address, _archiver.IsExcluded, shards, [.. failures, .. _snapshots.Failures]));
             foreach (var shard in shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
@@ -310,7 +353,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         else
         {
             // The previous report is stale and must not appear healthy.
-            _archive.Report = _archive.Report with { Failures = [$"the status: {described.Error!.Message}"] };
+            Publish(_archive.Report with { Failures = [$"the status: {described.Error!.Message}"] });
             _failing = true;
             if (_clock.Now - _warnedAt >= WarningMicros)
             {
@@ -320,6 +363,18 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         }
 
         Timers.StartSingleTimer("describe", DescribeNow.Instance, Second);
+    }
+
+    private void Publish(ArchiveReport report)
+    {
+        _unwellAt = report.IsWell ? null : _unwellAt ?? _clock.Now;
+        _archive.Report = report with
+        {
+            Restorable = _watch.Verdict,
+            IsInDoubt = _watch is { IsTroubled: true, Verdict.Problem: null },
+            IsAiling = _clock.Now - _unwellAt >= AilingMicros,
+            MonthlyRequests = _archiver.Address is null ? null : _forecast.Next(_archiver.Requests, _clock.Now),
+        };
     }
 
     /// <summary>
@@ -373,6 +428,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
         // A snapshot request suggests that an operator fixed the cause. Retry now, because writes may be blocked.
         if (wanted != _snapshotsWanted) TryAgainNow();
+        _wantsCheck |= wanted != _snapshotsWanted;
         _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now, _node.Topology?.Content.SnapshotOrderedAt);
         _snapshotsWanted = wanted;
     }
@@ -394,7 +450,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
     private void OnSnapshotEnded(SnapshotEnded ended)
     {
-        _snapshots.Ended(failed: ended.Error is not null, _clock.Now);
+        _snapshots.Ended(ended.Error?.Message, _clock.Now);
+        _wantsCheck |= _watch.IsTroubled || _watch.Verdict?.Spoiled.Count > 0 || _archive.TestRestoreFailure is not null;
         if (ended.Error is null || _ending.IsCancellationRequested) return;
         _archiver.Counters.Failed();
         _log.Warning("archiving a snapshot of shard {Shard} failed: {Cause}; retrying in a minute", ended.Shard, ended.Error.Message);

@@ -31,8 +31,11 @@ public sealed record ArchiveSettings
 
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How often a node checks that the objects it archived still exist.</summary>
+    /// <summary>How often a leader checks what the store can restore.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How often a leader reads its shards' contents back. Zero: never.</summary>
+    internal TimeSpan VerifyInterval { get; init; }
 
     public TimeSpan MergeInterval { get; init; } = TimeSpan.FromMinutes(1);
 }

@@ -52,6 +52,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
             {
                 AllowsBranches = AllowsLevel7,
                 AllowsLevel8 = () => node.Topology?.Content.Level >= FeatureLevels.ClusterState,
+                AllowsInlineTails = () => node.Topology?.Content.Level >= FeatureLevels.InlineTails,
                 IsSteady = AllowsLevel7,
                 Rest = () => cell.Rest is { } rest ? new ArchiveRest(cell.Shard, rest.Term, rest.Last, rest.Through) : null,
             };

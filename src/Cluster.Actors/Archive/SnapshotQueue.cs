@@ -1,3 +1,4 @@
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
@@ -13,8 +14,12 @@ internal sealed class SnapshotQueue(TimeSpan interval)
 
     private readonly SortedSet<int> _due = [];
     private readonly Dictionary<int, long> _pausedUntil = [];
+    private readonly SortedDictionary<int, string> _failures = [];
     private int? _running;
     private int? _justEnded;
+
+    /// <summary>One line for each shard whose last snapshot has failed.</summary>
+    public IEnumerable<string> Failures => _failures.Select(static item => $"a snapshot of {ArchiveNames.Shard(item.Key)}: {item.Value}");
 
     /// <param name="shards">The archive status of each shard.</param>
     /// <param name="all">Requests a snapshot of every shard, newer than any in progress.</param>
@@ -28,7 +33,8 @@ internal sealed class SnapshotQueue(TimeSpan interval)
 
             // A snapshot that is dated in the future must not put off the next one until then.
             bool isAged = interval > TimeSpan.Zero && Math.Abs(time - shard.NewestSnapshot) > (long)interval.TotalMicroseconds;
-            bool isOld = isArchiving && (isAged || shard.HasOtherRecipients || (shard.NewestSnapshot < orderedAt && orderedAt <= time));
+            bool isUnfit = shard.HasOtherRecipients || shard.IsSpoiled;
+            bool isOld = isArchiving && (isAged || isUnfit || (shard.NewestSnapshot < orderedAt && orderedAt <= time));
 
             // The status may have been taken before the last snapshot was stored.
             bool isKnown = shard.Shard != _running && shard.Shard != _justEnded;
@@ -54,17 +60,19 @@ internal sealed class SnapshotQueue(TimeSpan interval)
         return null;
     }
 
-    public void Ended(bool failed, long now)
+    public void Ended(string? failure, long now)
     {
         if (_running is not { } shard) return;
         (_running, _justEnded) = (null, shard);
-        if (failed)
+        if (failure is not null)
         {
+            _failures[shard] = failure;
             _due.Add(shard);
             _pausedUntil[shard] = now + PauseMicros;
         }
         else
         {
+            _failures.Remove(shard);
             _pausedUntil.Remove(shard);
         }
     }
@@ -73,6 +81,7 @@ internal sealed class SnapshotQueue(TimeSpan interval)
     public void Forget(int shard)
     {
         _due.Remove(shard);
+        _failures.Remove(shard);
         _pausedUntil.Remove(shard);
     }
 }

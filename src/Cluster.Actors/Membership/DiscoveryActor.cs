@@ -141,13 +141,16 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
     private void Store(TopologyContent content)
     {
+        const string Unstored = "the topology cannot be stored";
         try
         {
             _bootstrap.Keep(content);
             _unstored = null;
+            _node.Failures.Note(Unstored, cause: null);
         }
         catch (StorageFailedException e) when (e.IsTransient)
         {
+            _node.Failures.Note(Unstored, e.Message);
             if (_unstored is null) _log.Warning("the new topology is not stored yet; trying again each second: {Cause}", e.Message);
             _unstored = content;
         }

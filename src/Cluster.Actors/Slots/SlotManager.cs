@@ -33,6 +33,8 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(10);
 
     private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System.EventStream, "slots", Context.System.Settings.LogFormatter);
+    private const string JournalFails = "the limits and history of replication slots cannot be read or written";
+
     private readonly SlotServices _node;
     private readonly SlotRetention _retention;
     private readonly SlotDefaults _configured;
@@ -199,6 +201,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     {
         _own = read.State.IsSet ? new SlotDefaults(read.State.Limits, SlotLimitsOrigin.Journal) : _configured;
         _history.Add(read.State.History);
+        _node.Failures.Note(JournalFails, cause: null);
         if (read.Asker is { } asker) Reply(asker);
         else Store(new RecordSlotEvents(_history.Events)); // It lacks what has happened while it was down.
     }
@@ -207,6 +210,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     private void OnJournalEnded()
     {
         (_journal, _lacksJournal) = (null, true);
+        _node.Failures.Note(JournalFails, "the node's log says why");
         _log.Warning("the limits and history of replication slots cannot be read or written; retrying in {Seconds} s. {Effect}",
             RestartPause.TotalSeconds,
             _inForce is null ? "Until then this node applies no default limits" : "The slots themselves are not affected");

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Slots;
@@ -14,6 +15,8 @@ public sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policie
 
     /// <inheritdoc cref="TopologyFreshness"/>
     internal Func<bool> IsTopologyCurrent { get; init; } = static () => true;
+
+    internal LastingFailures Failures { get; init; } = new();
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

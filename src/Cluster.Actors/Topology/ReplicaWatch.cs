@@ -11,6 +11,9 @@ internal enum ReplicaCondition
 
     /// <summary>It stores records, but may not open again before its repair.</summary>
     Damaged = 'd',
+    /// <summary>It stores records, but its node could not serve their SQLite databases or buckets yet. From feature level 9 on.</summary>
+    Rebuilding = 'r',
+
     Behind = 'b',
 
     /// <summary>It knows no leader.</summary>
@@ -37,6 +40,9 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
 
     public bool IsStopping { get; set; }
 
+    /// <inheritdoc cref="ReplicaCondition.Rebuilding"/>
+    public Func<bool> IsRebuilding { get; set; } = static () => false;
+
     public static ReplicaCondition ConditionOf(string letters, int shard) =>
         shard + 1 < letters.Length ? (ReplicaCondition)letters[shard + 1] : ReplicaCondition.Absent;
 
@@ -49,6 +55,7 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
             foreach (int shard in _progress.Keys)
                 if (!shards.Directory[shard].HasLocalReplica) _progress.Remove(shard);
             for (int i = 0; i < letters.Length; i++) letters[i] = (char)Judge(shards, shards.Directory[i - 1], now);
+            if (IsRebuilding()) letters.Replace((char)ReplicaCondition.Current, (char)ReplicaCondition.Rebuilding);
             return _last = letters.SequenceEqual(_last) ? _last : letters.ToString();
         }
     }

@@ -161,15 +161,18 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
 
     private void OnRecord(TopologyRecordCommitted message)
     {
+        const string Unreadable = "the newest topology record cannot be read";
         _recordLsn = message.Lsn;
         try
         {
             var content = TopologyContent.Decode(message.Payload);
             _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
+            _node.Failures.Note(Unreadable, cause: null);
             Adopt(content);
         }
         catch (WireFormatException damaged)
         {
+            _node.Failures.Note(Unreadable, damaged.Message);
             _log.Error("the topology record at LSN {Lsn} is damaged or from a newer build; keeping the current topology: {Cause}",
                 message.Lsn, damaged.Message);
         }
@@ -552,7 +555,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     private bool TrySend(AdminRequest order)
     {
         if (_node.LeadsMeta) OnAdminRequest(order);
-        else if (MetaLeader is { } node) At(node).Tell(order, Self);
+        else if (MetaLeader is { } node && Hears(node.Id)) At(node).Tell(order, Self);
         else return false;
         return true;
     }

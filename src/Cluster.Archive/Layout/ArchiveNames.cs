@@ -102,6 +102,11 @@ public static class ArchiveNames
             : ArchiveNameKind.Unknown;
     }
 
+    /// <summary>Whether the layout has folders of that name. It is one part of a path.</summary>
+    internal static bool IsOwnFolder(string part) => part is "tails" or "leases" or "snapshots" or "gaps"
+        || part.StartsWith("shard-", StringComparison.Ordinal) || part.StartsWith("branch-", StringComparison.Ordinal)
+        || (part.Length >= 16 && part.All(static letter => letter == '-' || char.IsAsciiHexDigitLower(letter)));
+
     private static string Suffix(ArchiveEncoding encoding) =>
         (encoding.HasFlag(ArchiveEncoding.Lz4) ? Lz4Suffix : "") + (encoding.HasFlag(ArchiveEncoding.Age) ? AgeSuffix : "");
 

@@ -82,6 +82,9 @@ public sealed record ArchiveObject
         }
     }
 
+    /// <summary>Those that are objects of their own in the store.</summary>
+    internal IEnumerable<ArchiveFile> SeparateFiles => Files.Where(static file => !file.IsInline);
+
     internal bool IsLayered => Files is [{ PlainSha256: not null }, ..];
 
     /// <summary>A gap has no content, so it is its own side object.</summary>
@@ -100,6 +103,9 @@ public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
 {
     /// <summary>The hash of the decoded bytes, by which a later snapshot finds this part. Null unless its snapshot is layered.</summary>
     internal string? PlainSha256 { get; init; }
+
+    /// <summary>No object has its name: the bytes are in the side object (<see cref="InlineContent"/>).</summary>
+    internal bool IsInline { get; init; }
 }
 
 /// <summary>A shard's rolling digest after a record; (0, 0) for the empty log.</summary>

@@ -10,13 +10,19 @@ public static class ArchiveObjectCodec
 {
     private const string Format = "cluster-archive-side";
 
-    private const int LayeredVersion = 2;
+    private const int LayeredVersion = 2, InlineVersion = 3;
+    private const string ContentField = "content";
 
-    public static byte[] Encode(ArchiveObject value)
+    public static byte[] Encode(ArchiveObject value) => Encode(value, content: null);
+
+    /// <param name="content">The stored bytes of its file, if that is inline.</param>
+    internal static byte[] Encode(ArchiveObject value, byte[]? content)
     {
+        Invariant.Check((value.Files is [{ IsInline: true }]) == (content is not null), "an inline file has its content");
         if (Flaw(value) is { } flaw)
             throw new ArchiveException(value.Name, flaw);
-        return SealedJson.Seal(Format, value.IsLayered ? LayeredVersion : SealedJson.Version, writer =>
+        var version = content is not null ? InlineVersion : value.IsLayered ? LayeredVersion : SealedJson.Version;
+        return SealedJson.Seal(Format, version, writer =>
         {
             writer.WriteString("kind", Name(value.Kind));
             writer.WriteString("object", value.Name);
@@ -48,6 +54,8 @@ public static class ArchiveObjectCodec
             foreach (var range in value.Ranges)
                 WriteRange(writer, range);
             writer.WriteEndArray();
+            if (content is not null)
+                writer.WriteBase64String(ContentField, content);
         });
     }
 
@@ -56,7 +64,11 @@ public static class ArchiveObjectCodec
     /// <paramref name="sideName"/>, relative to the root.
     /// </summary>
     public static ArchiveObject Decode(ReadOnlySpan<byte> bytes, string sideName) =>
-        SealedJson.Open(bytes, Format, LayeredVersion, sideName, root => Read(root, sideName));
+        SealedJson.Open(bytes, Format, InlineVersion, sideName, root => Read(root, sideName));
+
+    /// <summary>The stored bytes of the inline file of that name, from its side object.</summary>
+    internal static byte[] ContentOf(ReadOnlySpan<byte> side, string name) =>
+        SealedJson.Open(side, Format, InlineVersion, name, static root => root.GetProperty(ContentField).GetBytesFromBase64());
 
     private static ArchiveObject Read(JsonElement root, string sideName)
     {
@@ -77,6 +89,10 @@ public static class ArchiveObjectCodec
             Files = ReadAll(root.GetProperty("files"), ReadFile),
             Ranges = ReadAll(root.GetProperty("ranges"), ReadRange),
         };
+        if (root.TryGetProperty(ContentField, out _))
+            value = value is { Kind: ArchiveObjectKind.Tail, Files: [var only] }
+                ? value with { Files = [only with { IsInline = true }] }
+                : throw new FormatException("only a tail may hold its content");
         if (value.SideName != sideName)
             throw new ArchiveException(sideName, $"it was written as {value.SideName} and then copied or renamed");
         return Flaw(value) is { } flaw ? throw new ArchiveException(sideName, flaw) : value;

@@ -34,13 +34,14 @@ public static class ArchiveUpload
         CancellationToken cancellation = default)
     {
         Invariant.Check(contents.Count == value.Files.Count, "every file has its content");
-        var side = ArchiveObjectCodec.Encode(value);
+        var side = ArchiveObjectCodec.Encode(value, value.Files is [{ IsInline: true }] ? BytesOf(contents[0]) : null);
         for (var i = 0; i < contents.Count; i++)
         {
             var file = value.Files[i];
             Invariant.Check(contents[i].Length == file.Bytes && Convert.ToHexStringLower(contents[i].Sha256.Span) == file.Sha256,
                 "a side object matches its files");
-            await PutOneAsync(store, root, file.Name, contents[i], retries, cancellation).ConfigureAwait(false);
+            if (!file.IsInline)
+                await PutOneAsync(store, root, file.Name, contents[i], retries, cancellation).ConfigureAwait(false);
         }
 
         return await PutOneAsync(store, root, value.SideName, ObjectContent.FromBytes(side), retries, cancellation).ConfigureAwait(false);
@@ -72,6 +73,14 @@ public static class ArchiveUpload
 
         await CompareAsync(store, full, name, content, retries, cancellation).ConfigureAwait(false);
         return UploadOutcome.WasThere;
+    }
+
+    private static byte[] BytesOf(ObjectContent content)
+    {
+        var bytes = new byte[content.Length];
+        using var stream = content.Open();
+        stream.ReadExactly(bytes);
+        return bytes;
     }
 
     private static async Task CompareAsync(

@@ -67,6 +67,9 @@ internal sealed class MoveHistory(IReadOnlyList<ArchivedShard> shards)
 
     public bool Has(int shard) => shard >= 0 && shard < shards.Count;
 
+    /// <summary>The latest state needs nothing of it.</summary>
+    public bool IsReplaced(int shard) => Has(shard) && shards[shard].Life is ArchivedLife.Retired or ArchivedLife.Gone;
+
     public List<int> ChildrenOf(int move) => Where(shard => shard.BornIn == move);
 
     public List<int> ParentsOf(int move) => Where(shard => shard.LeftIn == move && shard.BornIn < move);

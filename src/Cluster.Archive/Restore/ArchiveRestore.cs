@@ -38,7 +38,10 @@ public static class ArchiveRestore
                 async (item, token) =>
                 {
                     using var feed = folder.Feed(item.Key, options.Identities, isLasting: false);
-                    await FillAsync(feed, copies, mark, planning, progress, token).ConfigureAwait(false);
+                    var sieve = options.OnlyKeys is { } wants && item.Key >= 0 ? new KeySieve(options, wants, feed) : null;
+                    await FillAsync(item.Key, mark, planning, plan => sieve is null
+                        ? feed.RunAsync(copies, plan, item.Value, progress.Used, token)
+                        : sieve.RunAsync(plan, item.Value, progress.Used, token), token).ConfigureAwait(false);
                     await Task.Run(() => folder.Settle(feed, token), token).ConfigureAwait(false);
                 }).ConfigureAwait(false);
         }
@@ -57,16 +60,14 @@ public static class ArchiveRestore
 
     /// <summary>Restores one shard, falling back to other chains while any remain.</summary>
     private static async Task FillAsync(
-        ShardFeed feed, LocalCopies copies, RestoreMark mark, RestorePlanSession planning, RestoreProgress progress,
-        CancellationToken cancellation)
+        int shard, RestoreMark mark, RestorePlanSession planning, Func<ShardRestorePlan, Task> fill, CancellationToken cancellation)
     {
-        var through = mark.Shards[feed.Shard];
         while (true)
         {
-            var plan = planning.PlanShard(feed.Shard, through, mark.Branches.GetValueOrDefault(feed.Shard));
+            var plan = planning.PlanShard(shard, mark.Shards[shard], mark.Branches.GetValueOrDefault(shard));
             try
             {
-                await feed.RunAsync(copies, plan, through, progress.Used, cancellation).ConfigureAwait(false);
+                await fill(plan).ConfigureAwait(false);
                 return;
             }
             catch (ArchiveException error)
@@ -107,7 +108,7 @@ public static class ArchiveRestore
                 "Replace the missing or damaged objects from a copy (`cluster archive verify --from URL` lists them), "
                 + "or accept the loss: `cluster archive restore … --accept-gap`.");
         var free = options.Environment.Files.FreeBytes(options.Folder);
-        if (plan.PlainBytes > free)
+        if (plan.PlainBytes > free && options.OnlyKeys is null)
             throw new RestoreFolderException(
                 $"{options.Folder} has {free >> 20} MiB free, but the restore needs about {plan.PlainBytes >> 20} MiB");
         return new RestoreMark

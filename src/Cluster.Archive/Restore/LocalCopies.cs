@@ -110,7 +110,7 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
             // Retry once, in case the transfer was silently corrupted.
             for (var attempt = 1; ; attempt++)
             {
-                var (path, hash) = store.LocalPath(root.Path + file.Name) is { } there
+                var (path, hash) = !file.IsInline && store.LocalPath(root.Path + file.Name) is { } there
                     ? (there, Hash(there))
                     : await DownloadAsync(file).ConfigureAwait(false);
                 if (hash == file.Sha256)
@@ -135,8 +135,20 @@ internal sealed class LocalCopies(IObjectStore store, ArchiveRoot root, string f
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var target = ArchiveFileModes.OpenPrivate(path, FileMode.Create);
         await using (target.ConfigureAwait(false))
-            await ObjectTransfer.CopyAsync(store, root.Path + file.Name, target, hash, file.Bytes, retries, _ending.Token)
-                .ConfigureAwait(false);
+        {
+            if (file.IsInline)
+            {
+                var content = await InlineContent.ReadAsync(store, root.Path, file, retries, _ending.Token).ConfigureAwait(false);
+                hash.AppendData(content);
+                await target.WriteAsync(content, _ending.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                await ObjectTransfer.CopyAsync(store, root.Path + file.Name, target, hash, file.Bytes, retries, _ending.Token)
+                    .ConfigureAwait(false);
+            }
+        }
+
         return (path, Convert.ToHexStringLower(hash.GetHashAndReset()));
     }
 

@@ -64,6 +64,9 @@ public sealed record RestoreOptions : RestoredFolderOptions
 
     public int ShardsAtOnce { get; init; } = Math.Max(2, System.Environment.ProcessorCount);
 
+    /// <summary>If set, the data shards get only the keys whose names it accepts (<see cref="KeySieve"/>). Any thread.</summary>
+    internal Func<ReadOnlySpan<byte>, bool>? OnlyKeys { get; init; }
+
     /// <summary>The size limit of the download cache.</summary>
     public long CopiesBytesMax { get; init; } = 512L << 20;
 

@@ -119,7 +119,7 @@ public sealed record RestorePlan(
     public long PlainBytes => Objects.Sum(static value => value.PlainBytes);
 
     /// <summary>Without duplicates, since several shards may share a tail.</summary>
-    private IEnumerable<ArchiveObject> Objects =>
+    internal IEnumerable<ArchiveObject> Objects =>
         Shards.SelectMany(static shard => shard.Steps.Select(static step =>
             step.Object).Concat(shard.Start.Start is { } snapshot ? [snapshot] : [])).DistinctBy(static value => value.Name);
 }

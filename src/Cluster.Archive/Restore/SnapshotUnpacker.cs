@@ -28,7 +28,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
     {
         _files.DeleteFolder(_folder);
         _files.CreateFolder(_folder);
-        using var content = new SnapshotParts(copies, value, identities, cancellation);
+        using var content = SnapshotParts.Of(copies, value, identities, cancellation);
         try
         {
             var manifest = ReadManifest(content, value);
@@ -63,7 +63,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         environment.CrashPoints.Reached("restore.unpacked");
     }
 
-    private static SnapshotManifest ReadManifest(Stream content, ArchiveObject value)
+    public static SnapshotManifest ReadManifest(Stream content, ArchiveObject value)
     {
         var prefix = new byte[SnapshotManifestCodec.PrefixBytes];
         Fill(content, prefix, value);
@@ -132,7 +132,7 @@ internal sealed class SnapshotUnpacker(StorageEnvironment environment, string fo
         target.Sync();
     }
 
-    private static void Fill(Stream content, Span<byte> target, ArchiveObject value)
+    public static void Fill(Stream content, Span<byte> target, ArchiveObject value)
     {
         if (content.ReadAtLeast(target, target.Length, throwOnEndOfStream: false) < target.Length)
             throw new ArchiveException(value.Name, "its content is truncated");

@@ -46,7 +46,7 @@ internal static class OldGenerations
     private static async Task<List<StoredObject>> ListAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
     {
         var objects = new List<StoredObject>();
-        await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
+        await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
         {
             if (ArchiveNames.KindOf(item.Name) != ArchiveNameKind.Unknown || TailSkip.Of(item.Name)?.Name == item.Name)
                 objects.Add(item);

@@ -33,7 +33,7 @@ public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryP
         {
             // Delete the side object first: orphaned content is harmless, but a side object without content is damage.
             await store.DeleteAsync(root.Path + value.SideName, cancellation).ConfigureAwait(false);
-            foreach (var file in value.Files.Where(file => --users[file.Name] == 0 && !plan.Shared.Contains(file.Name)))
+            foreach (var file in value.SeparateFiles.Where(file => --users[file.Name] == 0 && !plan.Shared.Contains(file.Name)))
                 await store.DeleteAsync(root.Path + file.Name, cancellation).ConfigureAwait(false);
         }
 

@@ -10,7 +10,8 @@ namespace Cluster.Archive.Upload;
 /// </summary>
 /// <param name="keeper">Tracks the tails that this process uploaded.</param>
 /// <param name="gate">Guards the state of the shards that this node leads.</param>
-internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock gate)
+/// <param name="generation">The archive's.</param>
+internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock gate, long generation)
 {
     /// <summary>A live archive merges objects during a listing, so an apparent loss is confirmed with this many listings.</summary>
     private const int ListingsMax = 3;
@@ -55,8 +56,8 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
             found = Takeover.Judge(source, [], []);
         }
 
-        // Until a new branch has a chain, the slot speaks of the one before.
-        var once = Lsn.Max(head(), source.Branch > 0 && found.Known.Lsn.IsNone ? Lsn.None : source.ArchivedOnce);
+        // Until a new branch or generation has a chain, the slot speaks of the one before.
+        var once = Lsn.Max(head(), (source.Branch > 0 || generation > 0) && found.Known.Lsn.IsNone ? Lsn.None : source.ArchivedOnce);
         if (found.Known.Lsn < once)
             Note(led, found.Known.Lsn, once, isRepaired: found.Head is not null);
         lock (gate)

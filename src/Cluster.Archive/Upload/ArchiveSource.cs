@@ -34,6 +34,9 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// <summary>False while a node may not know that snapshots share parts, or the skips of tails.</summary>
     internal Func<bool> AllowsLevel8 { get; init; } = static () => false;
 
+    /// <summary>False while a node may not know <see cref="InlineContent"/>.</summary>
+    internal Func<bool> AllowsInlineTails { get; init; } = static () => false;
+
     /// <inheritdoc cref="ArchiveRange.IsSteady"/>
     internal Func<bool> IsSteady { get; init; } = static () => false;
 

@@ -52,5 +52,8 @@ public sealed record ShardArchiveStatus
     /// <summary>Restoring the latest state needs objects encrypted to other recipients. A new snapshot resolves that.</summary>
     public bool HasOtherRecipients { get; init; }
 
+    /// <summary>Restoring the latest state needs objects that cannot be read. A new snapshot resolves that.</summary>
+    internal bool IsSpoiled { get; init; }
+
     public string? Problem { get; init; }
 }

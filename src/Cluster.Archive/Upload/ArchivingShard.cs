@@ -1,5 +1,13 @@
 namespace Cluster.Archive.Upload;
 
+/// <summary>One snapshot is tried until a check finds the shard well, because a store may spoil every new one too.</summary>
+internal enum Healing
+{
+    None,
+    Wanted,
+    Tried,
+}
+
 /// <summary>The archiving state of a shard that this node leads. Only <see cref="NodeArchiver"/> changes it, under its lock.</summary>
 internal sealed class ArchivingShard(ArchiveSource source)
 {
@@ -21,6 +29,9 @@ internal sealed class ArchivingShard(ArchiveSource source)
 
     /// <summary>The ends of the archive and of the local log when the archive was seen to be ahead of the committed records.</summary>
     public (Lsn Archived, Lsn Last)? Overtaken { get; set; }
+
+    /// <summary>A check has found objects that only a snapshot replaces.</summary>
+    public Healing Healing { get; set; }
 
     public ShardArchiveState State =>
         Progress is not null ? ShardArchiveState.Archiving : Found is null ? ShardArchiveState.Looking : ShardArchiveState.NeedsSnapshot;
@@ -44,6 +55,7 @@ internal sealed class ArchivingShard(ArchiveSource source)
             HeldBytes = (Progress?.Segments ?? source.RetainedAfter) is { } through ? source.BytesAfter(through) : 0,
             NewestSnapshot = NewestSnapshot,
             HasOtherRecipients = Recipients.Any(other => other != recipients),
+            IsSpoiled = Healing == Healing.Wanted,
             Problem = Progress?.Problem ?? Progress?.TailProblem ?? unreadable ?? Problem,
         };
     }

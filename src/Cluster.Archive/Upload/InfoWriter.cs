@@ -1,3 +1,4 @@
+using System.Globalization;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
@@ -23,10 +24,15 @@ internal static class InfoWriter
         UploadContext context, SideReader sides, CancellationToken cancellation)
     {
         var names = await sides.ListAsync("cluster-", cancellation).ConfigureAwait(false);
-        return names.Max(StringComparer.Ordinal) is { } newest
-            ? (Convert.ToInt64(newest["cluster-".Length..][..16], 16), await ReadAsync(context, newest, cancellation).ConfigureAwait(false))
+        return names.Max(SequenceOf) is { } newest
+            ? (newest, await ReadAsync(context, ArchiveNames.Info(newest), cancellation).ConfigureAwait(false))
             : (0, null);
     }
+
+    /// <summary>Null for a foreign name.</summary>
+    private static long? SequenceOf(string name) => name.Length == ArchiveNames.Info(0).Length
+        && long.TryParse(name.AsSpan("cluster-".Length, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sequence)
+        && name == ArchiveNames.Info(sequence) ? sequence : null;
 
     private static int ProgressOf(ArchiveInfo info) => info.History?.Progress ?? 0;
 

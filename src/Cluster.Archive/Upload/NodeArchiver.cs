@@ -1,4 +1,6 @@
 using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
@@ -27,6 +29,8 @@ public sealed class NodeArchiver : IAsyncDisposable
     private UploadContext? _context;
     private SideReader? _sides;
     private ArchiveInspector? _look;
+    private ArchiveAudit? _audit;
+    private RequestCounter? _requests;
     private TailKeeper? _keeper;
     private TailUploader? _tails;
     private SegmentUploader? _segments;
@@ -56,6 +60,12 @@ public sealed class NodeArchiver : IAsyncDisposable
     public bool IsExcluded => !MayUpload && _leaseOutcome is LeaseOutcome.Others or LeaseOutcome.Waiting && _lease is not null;
 
     internal bool HoldsLease => _lease?.IsHeld == true;
+
+    /// <summary>The result of <see cref="CheckArchivedAsync"/>. Any thread.</summary>
+    internal Restorability? LastCheck { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    /// <summary>Since the store was reached.</summary>
+    internal StoreRequests Requests => _requests?.Total ?? default;
 
     /// <summary>The cluster's map for its description; null until the first move. Any thread.</summary>
     internal MoveHistory? History { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -109,18 +119,32 @@ public sealed class NodeArchiver : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lists the archive to check that the led shards' objects still exist, and repairs what it can. <see cref="TakeLosses"/> returns the
-    /// findings. Call it every few minutes.
+    /// Checks what the archive can restore, and repairs what it can of the led shards. <see cref="TakeLosses"/> returns the records that
+    /// were missing. Call it every few minutes.
     /// </summary>
     public async Task CheckArchivedAsync(CancellationToken cancellation)
     {
         var shards = Select(static led => led.Progress is not null).ConvertAll(led => (Shard: led, Head: HeadOf(led)));
-        if (shards.Count == 0)
-            return;
         await OpenAsync(cancellation).ConfigureAwait(false);
-        var tails = await _look!.TailsAsync(cancellation).ConfigureAwait(false);
+        var found = LastCheck = await _audit!.CheckAsync(Now, cancellation).ConfigureAwait(false);
+        List<ArchiveObject>? tails = null;
         foreach (var (led, head) in shards)
-            await _look.CheckAsync(led, tails, head, cancellation).ConfigureAwait(false);
+        {
+            lock (_lock)
+                led.Healing = !found.Spoiled.Contains(led.Source.Shard) ? Healing.None
+                    : led.Healing == Healing.None ? Healing.Wanted : led.Healing;
+            if (found.Ends.GetValueOrDefault((led.Source.Shard, led.Source.Branch)) >= head)
+                continue;
+            tails ??= await _look!.TailsAsync(cancellation).ConfigureAwait(false);
+            await _look!.CheckAsync(led, tails, head, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc cref="ArchiveAudit.VerifyAsync"/>
+    internal async Task<bool> VerifyContentsAsync(IReadOnlyList<int> shards, CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        return await _audit!.VerifyAsync(shards, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The archived records found missing since the last call.</summary>
@@ -289,12 +313,15 @@ public sealed class NodeArchiver : IAsyncDisposable
         {
         }
 
+        var heals = led.Healing == Healing.Wanted;
         var offset = start.ExpiryOffsetAt(end.Lsn);
         long? layerBytes = _options.LayersSnapshots && led.Source.AllowsLevel8() ? SnapshotUploader.LayerBytes : null;
         var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, layerBytes, cancellation)
             .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
         led.Recipients = [];
+        lock (_lock)
+            led.Healing = heals && led.Healing == Healing.Wanted ? Healing.Tried : led.Healing;
         led.Problem = null;
     }
 
@@ -409,6 +436,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             if (_context is not null)
                 return;
             var store = await _options.Open(cancellation).ConfigureAwait(false);
+            _requests = (store as RetryingObjectStore)?.Requests;
             if (store is RetryingObjectStore { Protections.DeniesDeletes: true } keeping)
                 store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries,
                     () => Select(static _ => true).Exists(static led => led.Source.AllowsLevel8()));
@@ -427,10 +455,11 @@ public sealed class NodeArchiver : IAsyncDisposable
             };
             PreviousProcesses.Write(_options.SpoolFolder, ended, _options.Process);
             _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended);
-            _sides = new SideReader(context.Store, context.Root.Path, context.Retries);
+            _sides = new SideReader(context.Store, context.Root.Path, context.Retries, context.Spoiled);
+            _audit = new ArchiveAudit(context.Store, context.Root, context.Retries, context.Spoiled);
             _clearing = new RetentionRunner(context.Store, context.Root, context.Retries);
             _keeper = new TailKeeper(context);
-            _look = new ArchiveInspector(_sides, _keeper, _lock);
+            _look = new ArchiveInspector(_sides, _keeper, _lock, context.Root.Generation);
             _tails = new TailUploader(context, _keeper);
             _segments = new SegmentUploader(context, _options.SegmentsPerRound);
             _context = context;

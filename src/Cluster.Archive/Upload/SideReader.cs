@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Log;
@@ -7,7 +8,8 @@ using Cluster.Storage.Log;
 namespace Cluster.Archive.Upload;
 
 /// <summary>Reads side objects by name for the archiver. They are immutable, so each is read once and cached.</summary>
-internal sealed class SideReader(IObjectStore store, string root, RetryPolicy retries)
+/// <param name="spoiled">They are left out of the listings.</param>
+internal sealed class SideReader(IObjectStore store, string root, RetryPolicy retries, SpoiledFiles? spoiled = null)
 {
     private const int ReadsAtOnce = 16;
 
@@ -18,7 +20,11 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     {
         var names = new List<string>();
         await foreach (var item in store.ListAsync(root + prefix, cancellation).ConfigureAwait(false))
-            names.Add(item.Name[root.Length..]);
+        {
+            if (spoiled?.Has(item) != true)
+                names.Add(item.Name[root.Length..]);
+        }
+
         foreach (var gone in _known.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).Except(names))
             _known.TryRemove(gone, out _);
         return names;
@@ -34,7 +40,7 @@ internal sealed class SideReader(IObjectStore store, string root, RetryPolicy re
     {
         var there = listed.ToHashSet(StringComparer.Ordinal);
         var found = await ReadAsync(sideNames, cancellation).ConfigureAwait(false);
-        found.RemoveAll(value => !value.Files.All(file => there.Contains(file.Name)));
+        found.RemoveAll(value => !value.SeparateFiles.All(file => there.Contains(file.Name)));
         return found;
     }
 

@@ -1,4 +1,5 @@
 using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Archive.Upload;
 
@@ -9,25 +10,29 @@ namespace Cluster.Archive.Upload;
 /// </summary>
 internal static class SnapshotBase
 {
-    /// <summary>Null if the branch has no snapshot whose parts are all there.</summary>
+    /// <summary>
+    /// Null if the branch has no snapshot whose parts are all there. The result lacks the parts that are damaged or in cold storage.
+    /// </summary>
     public static async Task<ArchiveObject?> FindAsync(UploadContext context, int shard, int branch, CancellationToken cancellation)
     {
         var root = context.Root.Path;
-        var sizes = new Dictionary<string, long>(StringComparer.Ordinal);
+        var listed = new Dictionary<string, StoredObject>(StringComparer.Ordinal);
         await foreach (var item in context.Store.ListAsync(root + ArchiveNames.Snapshots(shard), cancellation).ConfigureAwait(false))
-            sizes[item.Name[root.Length..]] = item.Bytes;
+            listed[item.Name[root.Length..]] = item;
 
         // The names sort by the snapshots' last records.
         var reader = new SideReader(context.Store, root, context.Retries);
-        var sides = sizes.Keys.Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side);
+        var sides = listed.Keys.Where(name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side && !listed[name].IsCold);
         foreach (var name in sides.OrderDescending(StringComparer.Ordinal))
         {
             if (await reader.ReadOneAsync(name, cancellation).ConfigureAwait(false) is { } value && value.Ranges[0].Branch == branch
-                && value.Files.All(file => sizes.GetValueOrDefault(file.Name, -1) == file.Bytes))
-                return value;
+                && value.Files.All(file => listed.GetValueOrDefault(file.Name)?.Bytes == file.Bytes))
+                return value with { Files = [.. value.Files.Where(file => IsReadable(listed[file.Name]))] };
         }
 
         return null;
+
+        bool IsReadable(StoredObject item) => !item.IsCold && !context.Spoiled.Has(item);
     }
 
     /// <summary>By their plain hashes. None if they are encoded otherwise, so that no snapshot needs a key that was replaced.</summary>

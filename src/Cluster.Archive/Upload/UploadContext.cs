@@ -1,3 +1,4 @@
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
@@ -28,6 +29,8 @@ internal sealed class UploadContext
     public required Func<bool> MayUpload { get; init; }
 
     public ArchiveCounters Counters { get; init; } = new();
+
+    public SpoiledFiles Spoiled { get; } = new();
 
     public string? Fingerprint => AgeRecipient.Fingerprint(Recipients);
 
@@ -81,7 +84,7 @@ internal sealed class UploadContext
     {
         try
         {
-            foreach (var name in value.Files.Select(static file => file.Name).Prepend(value.SideName))
+            foreach (var name in value.SeparateFiles.Select(static file => file.Name).Prepend(value.SideName))
                 await Store.DeleteAsync(Root.Path + name, cancellation).ConfigureAwait(false);
         }
         catch (ObjectStoreException error) when (Store.Protections.Explains(error))

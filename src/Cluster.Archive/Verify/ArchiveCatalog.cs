@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Archive.Upload;
 using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Chain;
 using Cluster.Storage.Archive.Layout;
@@ -19,7 +20,7 @@ public sealed class ArchiveCatalog
 
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
     private readonly List<ArchiveFinding> _findings = [];
-    private readonly Dictionary<string, long?> _storedAt = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, StoredObject> _listed = new(StringComparer.Ordinal);
 
     /// <summary>The parsed content or the error of each metadata object, by name.</summary>
     private readonly ConcurrentDictionary<string, object> _small = new(StringComparer.Ordinal);
@@ -37,6 +38,14 @@ public sealed class ArchiveCatalog
     public IReadOnlyList<ArchiveHead> Heads { get; private set; } = [];
 
     internal IReadOnlyList<ArchiveRest> Rests { get; private set; } = [];
+
+    internal IEnumerable<ArchiveLeaseDocument> Leases => _small.Values.OfType<ArchiveLeaseDocument>();
+
+    /// <summary>By name below the root.</summary>
+    internal IReadOnlyDictionary<string, StoredObject> Listed => _listed;
+
+    /// <summary>It leaves out what precedes each shard's newest snapshot. So do the catalogs that are read after it.</summary>
+    internal bool IsNewestOnly { get; private init; }
 
     public IReadOnlyList<ArchiveFinding> Findings => _findings;
 
@@ -82,10 +91,10 @@ public sealed class ArchiveCatalog
         History is null ? Enumerable.Range(-1, ShardCount + 1) : Shards.Where(shard => shard < ShardCount);
 
     /// <summary>When the store last saw a write, by its own clock, µs since 1970. Null if it has no modification times.</summary>
-    public long? LastStoredAt => _storedAt.Values.Max();
+    public long? LastStoredAt => _listed.Keys.Max(StoredAt);
 
     /// <summary>The store's modification time of the side object, µs since 1970.</summary>
-    public long? StoredAt(ArchiveObject value) => _storedAt.GetValueOrDefault(value.SideName);
+    public long? StoredAt(ArchiveObject value) => StoredAt(value.SideName);
 
     /// <summary>Lists and reads. Throws <see cref="ObjectStoreException"/> if the store cannot be read at all.</summary>
     public static Task<ArchiveCatalog> ReadAsync(
@@ -96,12 +105,16 @@ public sealed class ArchiveCatalog
     /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
     /// not be in the listing.
     /// </summary>
-    public static async Task<ArchiveCatalog> ReadAsync(
-        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+    public static Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation) =>
+        ReadAsync(store, root, policy, known, known?.IsNewestOnly == true, cancellation);
+
+    internal static async Task<ArchiveCatalog> ReadAsync(
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, bool newestOnly, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
-            var catalog = await ReadOnceAsync(store, root, policy, known, cancellation).ConfigureAwait(false);
+            var catalog = await ReadOnceAsync(store, root, policy, known, newestOnly, cancellation).ConfigureAwait(false);
             if (attempt == ListingsMax || !catalog._small.Values.Any(static read => read is ArchiveException { IsMissing: true }))
                 return catalog;
             known = catalog;
@@ -109,26 +122,18 @@ public sealed class ArchiveCatalog
     }
 
     private static async Task<ArchiveCatalog> ReadOnceAsync(
-        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
+        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, bool newestOnly, CancellationToken cancellation)
     {
-        var listed = new SortedDictionary<string, long>(StringComparer.Ordinal);
-        var catalog = new ArchiveCatalog(root);
-        await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
-        {
-            var name = item.Name[root.Path.Length..];
-            listed[name] = item.Bytes;
-            catalog._storedAt[name] = (item.Modified - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
-        }
+        var catalog = new ArchiveCatalog(root) { IsNewestOnly = newestOnly };
+        await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
+            catalog._listed[item.Name[root.Path.Length..]] = item;
 
-        var small = catalog._small;
         await Parallel.ForEachAsync(
-            listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown)),
+            catalog.SmallNames(known),
             new ParallelOptions { MaxDegreeOfParallelism = ReadsAtOnce, CancellationToken = cancellation },
-            async (name, token) =>
-                small[name] = known?._small.GetValueOrDefault(name) is { } read and not (ArchiveException or ArchiveLeaseDocument)
-                ? read
-                : await ReadOneAsync(store, root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
-        catalog.Take(listed, small);
+            async (name, token) => catalog._small[name] = known?.Unchanged(name, catalog._listed[name])
+                ?? await ReadOneAsync(store, root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
+        catalog.Take();
         return catalog;
     }
 
@@ -213,18 +218,41 @@ public sealed class ArchiveCatalog
         ? mark.IsFilled
         : mark.Phase is MovePhase.Sealed or MovePhase.Ready && mark.Move > (History?.Newest ?? 0));
 
-    private void Take(SortedDictionary<string, long> listed, ConcurrentDictionary<string, object> small)
+    private long? StoredAt(string name) =>
+        (_listed.GetValueOrDefault(name)?.Modified - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
+
+    /// <summary>An unreadable object stays in view, however old it is, because it holds up a restore of the latest state.</summary>
+    private IEnumerable<string> SmallNames(ArchiveCatalog? known)
+    {
+        var names = _listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown));
+        if (!IsNewestOnly)
+            return names;
+        var starts = names.Where(static name => ArchiveNames.SnapshotsOf(name) is not null)
+            .GroupBy(FolderOf, SideReader.LastOf).ToDictionary(static shard => shard.Key, static shard => shard.Max());
+        return names.Where(name => !(SideReader.LastOf(name) < starts.GetValueOrDefault(FolderOf(name)))
+            || known?._small.GetValueOrDefault(name) is ArchiveException);
+
+        static string FolderOf(string name) => name[..(name.IndexOf('/') + 1)];
+    }
+
+    /// <summary>What this catalog has read, if the object cannot have changed since.</summary>
+    private object? Unchanged(string name, StoredObject item) =>
+        _small.GetValueOrDefault(name) is { } read and not (ArchiveException or ArchiveLeaseDocument) && _listed[name] == item
+            ? read
+            : null;
+
+    private void Take()
     {
         var objects = new List<ArchiveObject>();
         var heads = new List<ArchiveHead>();
         var rests = new List<ArchiveRest>();
         var infos = new List<ArchiveInfo>();
         var referenced = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var (name, bytes) in listed)
+        foreach (var name in _listed.Keys)
         {
             if (ArchiveNames.KindOf(name) == ArchiveNameKind.Unknown && TailSkip.Of(name)?.Name != name)
                 _findings.Add(new(ArchiveFindingKind.Foreign, name, "not a valid name for an archive object"));
-            if (!small.TryGetValue(name, out var read))
+            if (!_small.TryGetValue(name, out var read))
                 continue;
             switch (read)
             {
@@ -244,12 +272,12 @@ public sealed class ArchiveCatalog
                     break;
                 case ArchiveObject value:
                     objects.Add(value);
-                    CompareFiles(value, listed, referenced);
+                    CompareFiles(value, referenced);
                     break;
             }
         }
 
-        foreach (var name in listed.Keys)
+        foreach (var name in _listed.Keys)
         {
             if (ArchiveNames.KindOf(name) == ArchiveNameKind.Data && !referenced.Contains(name))
                 _findings.Add(new(ArchiveFindingKind.WithoutSide, name,
@@ -258,24 +286,24 @@ public sealed class ArchiveCatalog
 
         // Their names sort by sequence.
         Info = infos.LastOrDefault();
-        Former = new FormerShards(infos, name => _storedAt.GetValueOrDefault(name));
+        Former = new FormerShards(infos, StoredAt);
         Objects = objects;
         Heads = heads;
         Rests = rests;
     }
 
-    private void CompareFiles(ArchiveObject value, SortedDictionary<string, long> listed, HashSet<string> referenced)
+    private void CompareFiles(ArchiveObject value, HashSet<string> referenced)
     {
         if (value.ClusterId != Root.Cluster || value.Generation != Root.Generation)
             Report(new(ArchiveFindingKind.Misplaced, value.SideName,
                 $"it belongs to cluster {value.ClusterId}, generation {value.Generation}"), value);
-        foreach (var file in value.Files)
+        foreach (var file in value.SeparateFiles)
         {
             referenced.Add(file.Name);
-            if (!listed.TryGetValue(file.Name, out var bytes))
+            if (!_listed.TryGetValue(file.Name, out var item))
                 Report(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"), value);
-            else if (bytes != file.Bytes)
-                Report(new(ArchiveFindingKind.Changed, file.Name, $"it has {bytes} bytes, expected {file.Bytes}"), value);
+            else if (item.Bytes != file.Bytes)
+                Report(new(ArchiveFindingKind.Changed, file.Name, $"it has {item.Bytes} bytes, expected {file.Bytes}"), value);
         }
     }
 }

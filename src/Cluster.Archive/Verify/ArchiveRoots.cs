@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Verify;
@@ -16,7 +17,7 @@ public static class ArchiveRoots
     {
         var path = prefix.Length == 0 ? "" : prefix.TrimEnd('/') + "/";
         var found = new SortedSet<(Guid Cluster, long Generation)>();
-        await foreach (var item in store.ListAsync(path, cancellation).ConfigureAwait(false))
+        await foreach (var item in store.ListSharedAsync(path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
         {
             if (TryParse(item.Name.AsSpan(path.Length), out var cluster, out var generation))
                 found.Add((cluster, generation));

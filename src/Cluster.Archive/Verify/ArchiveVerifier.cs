@@ -89,7 +89,7 @@ public static class ArchiveVerifier
         List<ArchiveFinding> findings = [.. catalog.Findings, .. notices, .. catalog.ChainFindings()];
         List<ShardChains> shards = [.. catalog.Shards.Select(catalog.Chains)];
         var locked = notices.Where(static item => item.Kind == ArchiveFindingKind.Locked).Select(static item => item.Name).ToHashSet();
-        foreach (var shard in shards)
+        foreach (var shard in shards.Where(shard => catalog.History?.IsReplaced(shard.Shard) != true))
         {
             if (shard.Newest?.Objects.FirstOrDefault(value => value.Files.Any(file => locked.Contains(file.Name))) is not { } needed)
                 continue;

@@ -20,7 +20,7 @@ internal sealed record ArchivedCluster(Guid Id, ArchiveInfo? Info, DateTimeOffse
             var cluster = new ArchivedCluster(generations.Key, null, null, null);
             foreach (var root in generations)
             {
-                await foreach (var item in store.ListAsync(root.Path, cancellation).ConfigureAwait(false))
+                await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
                 {
                     var kind = ArchiveNames.KindOf(item.Name);
                     if (kind == ArchiveNameKind.Unknown)

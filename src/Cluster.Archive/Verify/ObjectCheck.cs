@@ -54,6 +54,10 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
             {
                 findings.Add(new(ArchiveFindingKind.Missing, file.Name, $"it is missing, although {value.SideName} refers to it"));
             }
+            catch (ArchiveException error)
+            {
+                findings.Add(new(ArchiveFindingKind.Changed, file.Name, error.Reason));
+            }
         }
 
         if (locked is not null)
@@ -75,7 +79,7 @@ internal sealed class ObjectCheck(IObjectStore store, ArchiveRoot root, ArchiveV
         ArchiveObject value, ArchiveFile file, Func<Stream, (long Plain, string? Flaw)>? content, CancellationToken cancellation) =>
         options.Retries.RunAsync(async _ =>
         {
-            var download = await store.OpenAsync(root.Path + file.Name, 0, cancellation).ConfigureAwait(false);
+            var download = await InlineContent.OpenAsync(store, root.Path, file, options.Retries, cancellation).ConfigureAwait(false);
             await using (download.ConfigureAwait(false))
                 return await Task.Run(() => Read(value, file, download.Content, content, cancellation), cancellation).ConfigureAwait(false);
         }, cancellation);

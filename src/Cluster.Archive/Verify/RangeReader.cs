@@ -29,7 +29,7 @@ public static class RangeReader
         {
             await retries.RunAsync(async attempt =>
             {
-                var download = await store.OpenAsync(root.Path + value.Files[0].Name, 0, cancellation).ConfigureAwait(false);
+                var download = await InlineContent.OpenAsync(store, root.Path, value.Files[0], retries, cancellation).ConfigureAwait(false);
                 await using (download.ConfigureAwait(false))
                     await Task.Run(() => Read(download.Content, value, range, identities, begin(), cancellation), cancellation)
                         .ConfigureAwait(false);

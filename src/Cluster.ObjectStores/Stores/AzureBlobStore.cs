@@ -107,7 +107,10 @@ internal sealed class AzureBlobStore : HttpObjectStore
 
         // An account with a hierarchical namespace lists its folders too.
         var items = page.Values.Where(blob => !blob.Metadata.ContainsKey("hdi_isfolder")).Select(blob =>
-            new StoredObject(blob.Name, blob.Properties.ContentLength ?? 0, null) { Modified = blob.Properties.LastModified });
+            new StoredObject(blob.Name, blob.Properties.ContentLength ?? 0, null)
+            {
+                Modified = blob.Properties.LastModified, IsCold = blob.Properties.AccessTier == AccessTier.Archive,
+            });
         return ([.. items], page.ContinuationToken);
     }
 

@@ -141,11 +141,17 @@ public sealed class FolderObjectStore : IObjectStore
     public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default) =>
         ListAfterAsync(prefix, "", cancellation);
 
-    public async IAsyncEnumerable<StoredObject> ListAfterAsync(
-        string prefix, string after, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<StoredObject> ListAfterAsync(string prefix, string after, CancellationToken cancellation = default) =>
+        ListAsync(prefix, after, static _ => true, cancellation);
+
+    IAsyncEnumerable<StoredObject> IObjectStore.ListSharedAsync(string prefix, Predicate<string> isOwn, CancellationToken cancellation) =>
+        ListAsync(prefix, "", isOwn, cancellation);
+
+    private async IAsyncEnumerable<StoredObject> ListAsync(
+        string prefix, string after, Predicate<string> isOwn, [EnumeratorCancellation] CancellationToken cancellation)
     {
         ObjectName.CheckPrefix(prefix);
-        var found = await Task.Run(() => Guard("list", prefix, () => List(prefix, after, cancellation)), cancellation)
+        var found = await Task.Run(() => Guard("list", prefix, () => List(prefix, after, isOwn, cancellation)), cancellation)
             .ConfigureAwait(false);
         foreach (var item in found)
             yield return item;
@@ -333,7 +339,7 @@ public sealed class FolderObjectStore : IObjectStore
         }
     }
 
-    private List<StoredObject> List(string prefix, string after, CancellationToken cancellation)
+    private List<StoredObject> List(string prefix, string after, Predicate<string> isOwn, CancellationToken cancellation)
     {
         var found = new List<StoredObject>();
         var slash = prefix.LastIndexOf('/');
@@ -358,7 +364,14 @@ public sealed class FolderObjectStore : IObjectStore
                 }
                 else if (full.StartsWith(prefix, StringComparison.Ordinal) || prefix.StartsWith(full, StringComparison.Ordinal))
                 {
-                    Walk(entry.FullName, full + "/");
+                    try
+                    {
+                        Walk(entry.FullName, full + "/");
+                    }
+                    catch (UnauthorizedAccessException) when (!isOwn(entry.Name))
+                    {
+                        found.Add(new StoredObject(full + "/", 0, null));
+                    }
                 }
             }
         }

@@ -55,6 +55,13 @@ public interface IObjectStore : IAsyncDisposable
     IAsyncEnumerable<StoredObject> ListAfterAsync(string prefix, string after, CancellationToken cancellation = default) =>
         ListAsync(prefix, cancellation).Where(item => string.CompareOrdinal(item.Name, after) > 0);
 
+    /// <summary>
+    /// Lists a place that others share. A folder that may not be read is listed as an empty object, such as a volume's lost+found.
+    /// </summary>
+    /// <param name="isOwn">Gets the last part of that folder's name. If it is the caller's own, the listing fails.</param>
+    internal IAsyncEnumerable<StoredObject> ListSharedAsync(string prefix, Predicate<string> isOwn, CancellationToken cancellation) =>
+        ListAsync(prefix, cancellation);
+
     /// <summary>Does nothing if the object is missing.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation = default);
 }
@@ -67,6 +74,9 @@ public sealed record StoredObject(string Name, long Bytes, string? Tag)
 {
     /// <summary>When it was written, by the store's own clock. Only a listing has it.</summary>
     public DateTimeOffset? Modified { get; init; }
+
+    /// <summary>Its storage class cannot be read without a request to thaw it. Only a listing has it.</summary>
+    internal bool IsCold { get; init; }
 
     /// <summary>Its metadata, if it has any. Only a look-up in a bucket returns it.</summary>
     internal IReadOnlyDictionary<string, string>? Metadata { get; init; }

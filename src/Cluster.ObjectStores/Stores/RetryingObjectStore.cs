@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Cluster.ObjectStores.Stores;
 
 namespace Cluster.Storage.Archive.Stores;
 
@@ -14,6 +15,9 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
     public StoreProtections Protections => inner.Protections;
 
     public bool DetectsStalls => true;
+
+    /// <summary>Every attempt counts.</summary>
+    internal RequestCounter Requests { get; } = new();
 
     public long? UploadBytesPerSecond => inner.UploadBytesPerSecond;
 
@@ -67,6 +71,14 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             yield return item;
     }
 
+    async IAsyncEnumerable<StoredObject> IObjectStore.ListSharedAsync(
+        string prefix, Predicate<string> isOwn, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var listed = ListWhileAsync(prefix, token => inner.ListSharedAsync(prefix, isOwn, token), static (_, _) => true, cancellation);
+        foreach (var item in await listed.ConfigureAwait(false))
+            yield return item;
+    }
+
     public Task DeleteAsync(string name, CancellationToken cancellation = default) => RunAsync(
         "delete",
         name,
@@ -82,17 +94,24 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
     /// <summary>Restarts an interrupted listing, because a partial one would be misleading.</summary>
     /// <param name="goesOn">Gets each object and the count before it. False ends the listing before that object.</param>
     internal Task<List<StoredObject>> ListWhileAsync(
-        string prefix, string after, Func<StoredObject, int, bool> goesOn, CancellationToken cancellation) => RunAsync(
+        string prefix, string after, Func<StoredObject, int, bool> goesOn, CancellationToken cancellation) => ListWhileAsync(
+        prefix, token => after.Length == 0 ? inner.ListAsync(prefix, token) : inner.ListAfterAsync(prefix, after, token), goesOn,
+        cancellation);
+
+    private Task<List<StoredObject>> ListWhileAsync(
+        string prefix, Func<CancellationToken, IAsyncEnumerable<StoredObject>> list, Func<StoredObject, int, bool> goesOn,
+        CancellationToken cancellation) => RunAsync(
         "list",
         prefix,
         async (token, limit) =>
         {
             var items = new List<StoredObject>();
-            var listing = after.Length == 0 ? inner.ListAsync(prefix, token) : inner.ListAfterAsync(prefix, after, token);
-            await foreach (var item in listing.ConfigureAwait(false))
+            await foreach (var item in list(token).ConfigureAwait(false))
             {
                 if (!goesOn(item, items.Count))
                     break;
+                if (items.Count > 0 && items.Count % RequestCounter.PageLength == 0)
+                    Requests.Count("list");
                 items.Add(item);
                 limit.CancelAfter(policy.AttemptTimeout);
             }
@@ -118,6 +137,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
         TimeSpan? timeout = null) => policy.RunAsync(
         async attempt =>
         {
+            Requests.Count(operation);
             using var limit = new CancellationTokenSource(timeout ?? policy.AttemptTimeout, policy.Time);
             using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try

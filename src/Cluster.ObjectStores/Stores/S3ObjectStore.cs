@@ -148,7 +148,13 @@ public sealed class S3ObjectStore : IObjectStore, IProbedStore
         {
             var page = await S3Errors.GuardAsync("list", prefix, PageAsync, cancellation).ConfigureAwait(false);
             foreach (var item in (page.S3Objects ?? []).Where(item => string.CompareOrdinal(item.Key, after) > 0))
-                yield return new StoredObject(item.Key, item.Size ?? 0, null) { Modified = item.LastModified?.ToUniversalTime() };
+            {
+                yield return new StoredObject(item.Key, item.Size ?? 0, null)
+                {
+                    Modified = item.LastModified?.ToUniversalTime(), IsCold = item.StorageClass?.Value is "GLACIER" or "DEEP_ARCHIVE",
+                };
+            }
+
             if (page.IsTruncated != true)
                 yield break;
 

@@ -10,6 +10,7 @@ using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
+using Cluster.Storage;
 using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 using MongoDB.Bson;
@@ -53,13 +54,15 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
     private readonly Task _following;
+    private readonly int _openMax;
+    private volatile string? _sweepProblem;
 
     public ClusterBuckets(ClusterSettings settings, NodeHandle self, PeerClient peers, TimeProvider time, ILoggerFactory logs)
     {
         (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
-        _open = new OpenBuckets(
-            (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax), Create, self.WriteTimeout);
+        _openMax = (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax);
+        _open = new OpenBuckets(_openMax, Create, self.WriteTimeout);
         Peers = new BucketPeers(self, peers, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
         Expiry = new BucketExpiry(this, self.NodeId, _stop.Token);
@@ -76,7 +79,10 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     public BodyBudget Bodies { get; } = new(MemoryBudget.OfProcess);
 
-    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(_lostHeads.Values).Concat(
+    /// <summary>The copies that it used last before its start are up to date, as many as can be open.</summary>
+    public bool HasCaughtUp { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    public IEnumerable<string> Alarms => Expiry.Alarms.Concat(_lostHeads.Values).Concat(_sweepProblem is { } sweep ? [sweep] : []).Concat(
         from entry in _open.All let problem = entry.Bucket.Problem where problem is not null select $"bucket {entry.Name}: {problem}");
 
     private ShardRouter Router => _self.Backend!.Router;
@@ -231,18 +237,35 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
                     await DiscardDeletedAsync(name, await ReadHeadAsync(name).ConfigureAwait(false)).ConfigureAwait(false);
                 }
+
+                if (!HasCaughtUp) await CatchUpAsync().ConfigureAwait(false);
+                (HasCaughtUp, _sweepProblem) = (true, null);
             }
             catch (Exception e) when (e is PageLogException or OperationCanceledException)
             {
                 log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
-                pause = _self.WriteTimeout;
+                HasCaughtUp |= e is PageLogException { Problem: PageLogProblem.Unreadable }; // That is an alarm, and no wait ends it.
+                pause = HasCaughtUp ? _self.WriteTimeout : FollowInterval;
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or BucketException or StorageException)
             {
                 log.LogWarning("copies of deleted buckets cannot be removed: {Problem}", e.Message);
+                (HasCaughtUp, _sweepProblem) = (true, $"the copies of buckets cannot be removed or updated: {e.Message}");
             }
 
             await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task CatchUpAsync()
+    {
+        var copies = Directory.Exists(_folder) ? new DirectoryInfo(_folder).GetDirectories() : [];
+        var names = copies.OrderByDescending(static copy => copy.EnumerateFiles().Max(static file => (DateTime?)file.LastWriteTimeUtc))
+            .Select(static copy => FileNames.Decode(copy.Name)).Where(static name => PageLogName.IsValid(name));
+        foreach (string name in names.Take(_openMax))
+        {
+            var head = await ReadHeadAsync(name).ConfigureAwait(false);
+            if (BucketLog.Exists(head)) await ReadAsync(name, head, local: false, static _ => Task.FromResult(0)).ConfigureAwait(false);
         }
     }
 

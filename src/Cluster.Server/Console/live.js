@@ -16,7 +16,8 @@ import { ask, poll } from './api.js';
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: { text: string, remedy: string }[],
  *   events: { time: string, kind: string, text: string }[], move?: Move, advice?: string[], meta?: Shard,
- *   epoch?: number, level?: number }} Overview
+ *   epoch?: number, level?: number, backup?: Backup }} Overview
+ * @typedef {Record<'restorableTo' | 'checkedAt' | 'verifiedAt' | 'testRestoredAt', string | null>} Backup
  * @typedef {{ at: number, samples: Sample[] }} Point
  */
 

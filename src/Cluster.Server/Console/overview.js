@@ -7,7 +7,7 @@ import { age, bytes, capital, counted, duration, number, percent, rate, sum } fr
 import { loadCharts } from './history.js';
 import { live, tones } from './live.js';
 import { badge, button, card, facts, link, table, waiting } from './parts.js';
-import { adviceList, alarmList, eventList, inService, isInService, moveProgress, nodeTone, transferButton } from './status.js';
+import { adviceList, alarmList, backupCard, eventList, inService, isInService, moveProgress, nodeTone, transferButton } from './status.js';
 
 const [labelledShardsMax, listedShardsMax] = [6, 10];
 const symbols = { healthy: 'M7 12.5l3.5 3.5L17 9', degraded: 'M12 7v6m0 4v0', unavailable: 'M8 8l8 8m0-8l-8 8', starting: 'M12 7v5l3 3' };
@@ -24,7 +24,7 @@ export function overviewPage(_, signal) {
       show(overview);
     });
     patch(top, verdict(overview), alarmList(overview.alarms, overview.health), moveProgress(overview), adviceList(overview));
-    patch(bottom, overview.shards.length > 0 && [nodes(overview), h('div', 'split lead-wide',
+    patch(bottom, overview.shards.length > 0 && [nodes(overview), backupCard(overview), h('div', 'split lead-wide',
       card('Shards', toggle && [!listsAll && 'weakest first', toggle], shards(overview, listsAll || !toggle)),
       eventList(overview.events, overview.node))]);
   }

@@ -45,6 +45,15 @@ export const moveProgress = ({ move }) => move && card('Resharding',
     ['Limit', move.bytesPerSecond ? `${bytes(move.bytesPerSecond)}/s` : 'none'],
   ]), move.reason && h('p', 'muted remark', capital(move.reason)));
 
+/** @param {Overview} overview */
+export const backupCard = ({ backup }) => backup && card('Backup',
+  backup.checkedAt ? `read back from the store at ${moment(backup.checkedAt)}` : 'not checked yet',
+  facts([
+    ['Restorable to', backup.restorableTo ? moment(backup.restorableTo) : backup.checkedAt ? badge('no moment', 'bad') : '–'],
+    ['Contents verified', backup.verifiedAt ? moment(backup.verifiedAt) : 'unverified'],
+    ['Test restore', backup.testRestoredAt ? moment(backup.testRestoredAt) : 'none'],
+  ]));
+
 /** @param {Overview['events']} events @param {string} witness The node that has recorded them. */
 export const eventList = (events, witness) => card('Failovers and moves', `as ${witness} saw them`, events.length === 0
   ? empty('All quiet', `${witness} remembers no change of a leader or replica here.`)

@@ -32,15 +32,16 @@ internal static class AclFileWatch
         return watch;
     }
 
-    private static void Reload(AclFile file, RespServices resp, ILogger log)
+    private static string? Reload(AclFile file, RespServices resp, ILogger log)
     {
         if (file.Load(onlyIfChanged: true) is { } problem)
         {
             log.LogError("keeping the previous users: {Problem}", problem);
-            return;
+            return problem;
         }
 
         ClientKill.CloseRevoked(resp, caller: null);
         log.LogInformation("reloaded the users from {File}", file.Path);
+        return null;
     }
 }

@@ -46,6 +46,8 @@ internal sealed class ActorSystemRunner(
     /// <summary>Null before <see cref="Open"/>, and without TLS.</summary>
     public RemotingTls? Tls => _remotingCertificate?.Tls;
 
+    public string? CertificateProblem => _remotingCertificate?.Problem;
+
     /// <summary>Builds the first ActorSystem, still without the node's actors.</summary>
     /// <exception cref="SettingsException">The remoting port is occupied.</exception>
     public ActorSystem Open()

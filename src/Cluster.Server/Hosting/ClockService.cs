@@ -1,6 +1,7 @@
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Time;
 using Cluster.Server.Resources;
+using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Platform;
 using Cluster.Storage.Threading;
@@ -12,23 +13,26 @@ namespace Cluster.Server.Hosting;
 /// <summary>Runs the node's clocks: ticks them, logs what changes, and keeps their state in the data folder.</summary>
 internal sealed class ClockService : IAsyncDisposable
 {
-    private const long SaveMicros = 60_000_000;
+    private const string Unsaved = $"{ClockState.FileName} cannot be saved";
+    private const long SaveMicros = 60_000_000, RetryMicros = 5_000_000;
     private const long WaitWarningMicros = 10_000_000;
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly NodeClocks _clocks;
     private readonly NodeStorage _storage;
     private readonly ILogger _log;
+    private readonly LastingFailures _failures;
     private readonly Guid _boot;
     private readonly PeriodicTimer _timer = new(TickInterval, ThreadTimers.OfSystem);
     private readonly Task _running;
     private Task _saving = Task.CompletedTask;
     private ClockState? _saved;
+    private volatile bool _isUnsaved;
     private volatile Action? _wakeShards;
 
-    public ClockService(NodeClocks clocks, NodeStorage storage, ILogger log)
+    public ClockService(NodeClocks clocks, NodeStorage storage, LastingFailures failures, ILogger log)
     {
-        (_clocks, _storage, _log) = (clocks, storage, log);
+        (_clocks, _storage, _failures, _log) = (clocks, storage, failures, log);
         _boot = BootClock.Instance is null ? Guid.Empty : CurrentPlatform.BootClockId(storage.Environment.BootId);
         try
         {
@@ -95,7 +99,7 @@ internal sealed class ClockService : IAsyncDisposable
     private void SaveIfDue()
     {
         if (!_saving.IsCompleted || _clocks.State(_boot) is not { } state) return;
-        if (_saved is { } saved && saved.Leaps == state.Leaps && state.Steady - saved.Steady < SaveMicros
+        if (_saved is { } saved && saved.Leaps == state.Leaps && state.Steady - saved.Steady < (_isUnsaved ? RetryMicros : SaveMicros)
             && Math.Abs(state.Time - state.Steady - (saved.Time - saved.Steady)) < _clocks.Hybrid.SkewMax / 2) return;
         _saved = state;
         _saving = WorkerPool.Shared.RunAsync(() => Save(state));
@@ -106,10 +110,14 @@ internal sealed class ClockService : IAsyncDisposable
         try
         {
             state.Save(_storage.Environment.Files, _storage.Folder);
+            _failures.Note(Unsaved, cause: null);
+            _isUnsaved = false;
         }
         catch (StorageException failure)
         {
-            _log.LogWarning("{File} was not saved: {Cause}", ClockState.FileName, failure.Message);
+            _failures.Note(Unsaved, failure.Message);
+            if (!_isUnsaved) _log.LogWarning("{File} was not saved: {Cause}", ClockState.FileName, failure.Message);
+            _isUnsaved = true;
         }
     }
 }

@@ -28,6 +28,7 @@ using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Sqlite;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
@@ -55,6 +56,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly ILoggerFactory _logs;
     private readonly ILogger _log;
     private readonly NodeHealth _health = new();
+    private readonly LastingFailures _failures = new();
     private readonly LiveTopology _topology = new();
     private readonly NodeClocks _clocks;
     private readonly PeerClient _peers;
@@ -170,7 +172,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogInformation("cluster.identity has no effect, because CLUSTER IDENTITY has chosen the other one");
         _sqlite = new ClusterDatabases(_settings, databases => Monitored(databases));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfDatabases(_sqlite.Alarms, _settings.NodeName));
-        _clockKeeper = new ClockService(_clocks, _storage, _logs.CreateLogger("clock"));
+        _clockKeeper = new ClockService(_clocks, _storage, _failures, _logs.CreateLogger("clock"));
         _resp = new RespServices(
             _storage.State.NodeId, _settings.NodeName, Release.Version, _settings.Routing, _topology, new RespMetrics())
         {
@@ -183,6 +185,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Access = new AccessControl(_settings.RespPassword.Hashes) { Secret = _settings.RespAcceptsSecret ? _settings.Secret : null },
             Settings = _configuration,
             Audit = new AuditLog(_logs.CreateLogger("audit")),
+            Failures = _failures,
             Ports = Ports,
             KeyScope = _settings.KeyScope,
             DataLimit = _settings.DataLimit,
@@ -204,8 +207,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Probe = _diskProbe,
         });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
+        _health.SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue;
         _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
+        bool hasBuckets = Directory.Exists(ClusterBuckets.FolderOf(_settings));
+        _health.Rebuilding = () =>
+            _sqlite.Rebuilding ?? (hasBuckets && _buckets is not { IsValueCreated: true, Value.HasCaughtUp: true } ? "its buckets" : null);
         _bucketExpiry = new ExpirySchedule(_resp.Node, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"))
         {
@@ -223,6 +230,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _configuration.InForce.AkkaConfig, _certificate, _logs, Populate);
+        _health.AlarmSources.Enqueue(() => NodeAlarms.OfFiles(
+            [_aclFile?.Problem, _secretFile?.Problem, _certificate?.Problem, _actors.CertificateProblem], _settings.NodeName));
         var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp, _api, _peers, _logs, _certificate, _memory));
         try
         {
@@ -272,8 +281,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         return state.Committed;
     }
 
-    /// <summary>Reloads the secrets. Authenticated links stay open.</summary>
-    private void ReloadSecrets()
+    /// <summary>Reloads the secrets. Authenticated links stay open. Returns why it has failed, or null.</summary>
+    private string? ReloadSecrets()
     {
         try
         {
@@ -281,10 +290,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             if (!new SharedSecrets(text).AreNeeded) throw new FormatException("there is no secret in it");
             _settings.Secret.Replace(text);
             _log.LogInformation("reloaded the shared secrets from {File}", _settings.SecretFile);
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             _log.LogError("keeping the previous shared secrets: {File}: {Cause}", _settings.SecretFile, e.Message);
+            return $"{_settings.SecretFile}: {e.Message}";
         }
     }
 
@@ -370,7 +381,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             },
             Secrets = _settings.Secret,
             OpenShards = OpenShards,
-            SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue,
+            SpareDiskBytes = _health.SpareDiskBytes,
+            Failures = _failures,
             IsDiskUnfit = () => _diskProbe?.Problem is not null,
             EditSharedConfig = SharedDocument.Edit,
         };
@@ -393,15 +405,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogWarning("cluster.role and reader-databases have no effect: this node has joined, and is a {Role}. "
                 + "`cluster role` changes that",
                 databases is { } some ? $"reader of databases {Reader.TextOf(some) ?? "0 to 15"}" : "voter");
-        if (_settings.Archive is { } archive)
-        {
-            var root = ArchiveHosting.RootOf(archive, topology.Lineage);
-            _api!.Restore = new RestoreEndpoint(archive, root);
-            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage));
-            _testRestore = TestRestore.Start(archive, root, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore"));
-            if (_testRestore is not null) Monitored(_testRestore);
-        }
-
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
             FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
@@ -410,11 +413,22 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             IsMoveForced = () => _node!.Topology?.Content.Layout is { IsForced: true, Map.IsMoving: true },
             ReportedEpoch = _node!.Members.EpochOf,
         };
+        if (_settings.Archive is { } archive)
+        {
+            var root = ArchiveHosting.RootOf(archive, topology.Lineage);
+            _api!.Restore = new RestoreEndpoint(archive, root);
+            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage));
+            _testRestore = TestRestore.Start(
+                archive, root, shards.Archive!, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore"));
+            if (_testRestore is not null) Monitored(_testRestore);
+        }
+
         shards.Adopt(topology.Map);
         shards.Router.VotersOf = shard => (_node.Topology?.Content ?? topology).Placements is var all && shard < all.Length
             ? all[shard].Length
             : 0;
         _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;
+        _node.Replicas.IsRebuilding = () => shards.FeatureLevel() >= FeatureLevels.RebuildReports && _health.Rebuilding() is not null;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;
         return shards;
@@ -526,7 +540,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && _resp.Access.IsBehind) await timer.WaitForNextTickAsync().ConfigureAwait(false);
         _admission.TrySetResult();
         _meter?.Publish();
-        if (Directory.Exists(ClusterBuckets.FolderOf(_settings))) _ = _buckets!.Value; // starts the removal of deleted buckets
+        if (Directory.Exists(ClusterBuckets.FolderOf(_settings))) _ = _buckets!.Value; // starts the review of the copies
         // Commands are now forwarded to other nodes' replicas. This node is ready once its own are open.
         while (!_stopping && shards is HostedShards { Opening: > 0 and var opening })
         {

@@ -1,3 +1,4 @@
+using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
 using Cluster.Server.Http;
@@ -28,30 +29,31 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
 
     private readonly ArchiveTarget _target;
     private readonly ArchiveRoot _root;
+    private readonly ArchiveContext _archive;
     private readonly string _folder;
     private readonly Func<bool> _isOurs;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _ending = new();
     private readonly Task _running;
-    private long _wellAt;
     private long _failures;
     private long _millis;
 
-    private TestRestore(ArchiveTarget target, ArchiveRoot root, string dataFolder, Func<bool> isOurs, ILogger log)
+    private TestRestore(ArchiveTarget target, ArchiveRoot root, ArchiveContext archive, string dataFolder, Func<bool> isOurs, ILogger log)
     {
-        (_target, _root, _folder, _isOurs, _log) = (target, root, Path.Combine(dataFolder, FolderName), isOurs, log);
+        (_target, _root, _archive, _folder, _isOurs, _log) = (target, root, archive, Path.Combine(dataFolder, FolderName), isOurs, log);
         _running = Task.Run(RunAsync);
     }
 
     /// <summary>Returns null if test restores are disabled.</summary>
-    public static TestRestore? Start(ArchiveTarget target, ArchiveRoot root, string dataFolder, Func<bool> isOurs, ILogger log) =>
-        target.TestRestoreInterval == TimeSpan.Zero ? null : new TestRestore(target, root, dataFolder, isOurs, log);
+    public static TestRestore? Start(
+        ArchiveTarget target, ArchiveRoot root, ArchiveContext archive, string dataFolder, Func<bool> isOurs, ILogger log) =>
+        target.TestRestoreInterval == TimeSpan.Zero ? null : new TestRestore(target, root, archive, dataFolder, isOurs, log);
 
     public void WriteMetrics(MetricWriter to)
     {
         to.RenamedGauge("cluster_archive_test_restore_timestamp_seconds", "cluster_archive_test_restore_time",
             "When a test restore last succeeded on this node; 0: not since its start.",
-            gauge => gauge.Sample(Volatile.Read(ref _wellAt)));
+            gauge => gauge.Sample(_archive.TestRestoredAt / 1_000_000));
         to.RenamedGauge("cluster_archive_test_restore_duration_seconds", "cluster_archive_test_restore_seconds",
             "Duration of the last successful test restore.",
             gauge => gauge.Sample(Volatile.Read(ref _millis) / 1000.0));
@@ -70,15 +72,30 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         using var timer = new PeriodicTimer(LookInterval);
 
         // Run the first test soon after startup.
-        long due = TimeProvider.System.GetTimestamp();
+        long due = TimeProvider.System.GetTimestamp(), snapshot = 0;
+        bool isSuspected = false;
         try
         {
             while (await timer.WaitForNextTickAsync(_ending.Token).ConfigureAwait(false))
             {
-                if (TimeProvider.System.GetTimestamp() < due || !_isOurs()) continue;
-                var next = await TryAsync(_ending.Token).ConfigureAwait(false) || _target.TestRestoreInterval < RetryAfter
-                    ? _target.TestRestoreInterval
-                    : RetryAfter;
+                // A node whose test has failed repeats it until it passes, whoever leads by then.
+                var (report, hasFailed) = (_archive.Report, _archive.TestRestoreFailure is not null);
+                bool isDue = TimeProvider.System.GetTimestamp() >= due || (hasFailed && report.Restorable?.NewestSnapshot > snapshot);
+                if (!isDue || !(hasFailed || (_isOurs() && report is { Restorable: not null, IsInDoubt: false }))) continue;
+                snapshot = report.Restorable?.NewestSnapshot ?? 0;
+                string? failure = await TryAsync(_ending.Token).ConfigureAwait(false);
+
+                // A change of leader leaves an archive incomplete for a moment, so a first failure needs the next look to confirm it.
+                isSuspected = failure is not null && !hasFailed && !isSuspected;
+                if (isSuspected)
+                {
+                    _log.LogInformation("the test restore is repeated: {Cause}", failure);
+                    _archive.Contents.Want(_archive.Archiver.Now);
+                    continue;
+                }
+
+                Report(failure);
+                var next = failure is null || _target.TestRestoreInterval < RetryAfter ? _target.TestRestoreInterval : RetryAfter;
                 due = TimeProvider.System.GetTimestamp() + (long)(next.TotalSeconds * TimeProvider.System.TimestampFrequency);
             }
         }
@@ -88,7 +105,18 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         }
     }
 
-    private async Task<bool> TryAsync(CancellationToken cancellation)
+    private void Report(string? failure)
+    {
+        _archive.TestRestoreFailure = failure;
+        if (failure is null) return;
+        Interlocked.Increment(ref _failures);
+        _log.LogError(
+            "the test restore has failed: {Cause}; find out more with `cluster archive verify --from {Url}`", failure,
+            _target.Address.Text);
+    }
+
+    /// <summary>Returns why it has failed, or null.</summary>
+    private async Task<string?> TryAsync(CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
         try
@@ -98,17 +126,13 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
             Delete();
             var took = TimeProvider.System.GetElapsedTime(began);
             Volatile.Write(ref _millis, (long)took.TotalMilliseconds);
-            Volatile.Write(ref _wellAt, TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());
+            _archive.TestRestoredAt = _archive.Archiver.Now;
             _log.LogInformation("test restore: {What} in {Seconds:F1} s", what, took.TotalSeconds);
-            return true;
+            return null;
         }
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
         {
-            Interlocked.Increment(ref _failures);
-            _log.LogError(
-                "the test restore has failed: {Cause}; find out more with `cluster archive verify --from {Url}`", e.Message,
-                _target.Address.Text);
-            return false;
+            return e.Message;
         }
     }
 

@@ -67,6 +67,8 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     internal AuditLog Audit { get; init; } = new(NullLogger.Instance);
 
+    internal LastingFailures Failures { get; init; } = new();
+
     /// <summary>Null while users and settings belong to this node.</summary>
     internal SharedCommit? Share { get; set; }
 

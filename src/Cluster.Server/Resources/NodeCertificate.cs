@@ -59,6 +59,12 @@ internal sealed class NodeCertificate : IDisposable
     /// <summary>The certificate with the intermediate ones of its file.</summary>
     public SslStreamCertificateContext Chain => _chain;
 
+    /// <inheritdoc cref="WatchedFile.Problem"/>
+    public string? Problem => _watch.Problem;
+
+    /// <summary>Until then new connections to this node fail.</summary>
+    public DateTime NotBefore => _validity.NotBefore;
+
     public bool Verify => _files.Verify;
 
     /// <summary>When the first certificate of the chain expires. The root counts once it is known.</summary>
@@ -84,12 +90,12 @@ internal sealed class NodeCertificate : IDisposable
         _expiry.Dispose();
     }
 
-    private void Reload()
+    private string? Reload()
     {
         try
         {
             var renewed = Load(_files, mayHaveExpired: false);
-            if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return;
+            if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return null;
             var (nameBefore, name) = (RemotingTls.NameOf(_chain), RemotingTls.NameOf(renewed));
             _chain = renewed; // handshakes in progress still use the previous one
             _validity = ChainValidity.Of(renewed);
@@ -101,10 +107,12 @@ internal sealed class NodeCertificate : IDisposable
                 _log.LogWarning("the certificate {File} is not valid before {NotBefore:u}: until then new connections to this node fail",
                     _files.Certificate, _validity.NotBefore);
             _ = WorkerPool.Shared.RunAsync(JudgeAuthority);
+            return null;
         }
         catch (SettingsException e)
         {
             _log.LogError("the previous certificate stays in use, valid until {NotAfter:u}: {Cause}", NotAfter, e.Message);
+            return e.Message;
         }
     }
 

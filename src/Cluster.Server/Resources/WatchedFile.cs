@@ -8,19 +8,27 @@ internal sealed class WatchedFile : IDisposable
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly string[] _paths;
-    private readonly Action _changed;
+    private readonly Func<string?> _changed;
     private readonly TaskCompletionSource _stopped = new();
     private readonly (DateTime Written, long Length, int Hash)[] _seen;
+    private volatile string? _refusal;
+    private volatile string? _missing;
+    private bool _wasMissing;
 
-    /// <param name="changed">Called once per change on the watch's own thread, so it may wait for a disk. It must not throw.</param>
+    /// <param name="changed">
+    /// Called once per change on the watch's own thread, so it may wait for a disk. It returns why the files are of no use, or null.
+    /// </param>
     /// <param name="paths">The files, which may be temporarily missing.</param>
-    public WatchedFile(Action changed, params string[] paths)
+    public WatchedFile(Func<string?> changed, params string[] paths)
     {
         _paths = paths;
         _changed = changed;
         _seen = [.. paths.Select(Stamp)];
         new Thread(Watch) { IsBackground = true, Name = "file-watch" }.Start();
     }
+
+    /// <summary>Why the node could not start with these files now, or null.</summary>
+    public string? Problem => _missing ?? _refusal;
 
     public void Dispose() => _stopped.TrySetResult();
 
@@ -32,15 +40,19 @@ internal sealed class WatchedFile : IDisposable
     private void Look()
     {
         bool isChanged = false;
+        string? missing = null;
         for (int i = 0; i < _paths.Length; i++)
         {
             var stamp = Stamp(_paths[i]);
+            if (stamp == default) missing = $"{_paths[i]} is missing";
             if (stamp == _seen[i] || stamp == default) continue;
             _seen[i] = stamp;
             isChanged = true;
         }
 
-        if (isChanged) _changed();
+        // A file that is being replaced is gone for a moment.
+        (_missing, _wasMissing) = (_wasMissing ? missing : null, missing is not null);
+        if (isChanged) _refusal = _changed();
     }
 
     /// <summary>Follows symbolic links, which mounted secrets use.</summary>

@@ -74,6 +74,8 @@ public sealed record ArchiveTarget
                 WhenBehind = reader.Choice("cluster.archive.when-behind", ("stop-writes", WhenBehind.StopWrites), ("gap", WhenBehind.Gap)),
                 BehindBytesMax = reader.Size("cluster.archive.max-behind-bytes", 1 << 20, 1L << 50),
                 SnapshotInterval = reader.Duration("cluster.archive.snapshot-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
+                CheckInterval = reader.Duration("cluster.archive.check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1)),
+                VerifyInterval = reader.Duration("cluster.archive.verify-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
                 HeartbeatUrl = HeartbeatUrl(reader),
                 HeartbeatInterval = reader.Duration("cluster.archive.heartbeat-interval", TimeSpan.FromMinutes(1), TimeSpan.FromDays(1)),
             },

@@ -48,12 +48,14 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly DatabaseFollower _replica;
     private readonly RepeatedStep _following;
     private readonly RepeatedStep _leasing;
+    private readonly RepeatedStep _sealing;
     private readonly WokenStep _followStep, _leaseStep, _sealStep;
     private readonly Lock _adoption = new();
     private readonly LocalHead _head;
     private readonly FormerWriterFiles _former;
     private volatile DatabaseWriter? _writer;
     private volatile string? _loss;
+    private volatile bool _hasStoodBy;
     private DatabaseFollower? _standby;
 
     /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
@@ -72,9 +74,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _replica = new DatabaseFollower(database, database.Folder.Replica);
         _following = new RepeatedStep("updating the replica file", database.Logger);
         _leasing = new RepeatedStep("preparing the writer", database.Logger);
-        var sealing = new RepeatedStep("sealing a file", database.Logger);
+        _sealing = new RepeatedStep("sealing a file", database.Logger);
         _followStep = new(() => _following.Run(FollowLog, PollInterval, _stop.Token));
-        _sealStep = new(() => sealing.Run(SealFormerFiles, PollInterval, _stop.Token));
+        _sealStep = new(() => _sealing.Run(SealFormerFiles, PollInterval, _stop.Token));
         _leaseStep = new(() =>
         {
             var pause = _leasing.Run(Step, PollInterval, _stop.Token);
@@ -114,6 +116,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     public int SetAsideCount => _former.SetAsideCount;
 
     public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay ?? _former.Problem
+        ?? _sealing.Problem
         ?? (Head.Holder is var holder && (holder == _node.Id || _node.CanReach(holder))
             ? null
             : $"no writer is reachable; shard {Shard} needs a leader"
@@ -124,6 +127,12 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     /// <summary>False for one that is closed because it was deleted.</summary>
     public bool IsKept { get; set; } = true;
+
+    /// <summary>
+    /// It could not yet serve reads, or become the writer. Neither waiting nor a restart helps with a loss or a low feature level.
+    /// </summary>
+    public bool IsRebuilding =>
+        !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null && _node.FeatureLevel() >= FeatureLevels.SystemKeys;
 
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
@@ -214,7 +223,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return PollInterval;
             _standby.Follow(head, _stop.Token);
             (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
+            bool isCurrent = _standby.HasCaughtUp;
             if (goesFirst || head.Holder == Guid.Empty) TakeOver();
+            _hasStoodBy |= isCurrent || _writer is not null;
             return Leads || head.Holder == Guid.Empty || head.Holder == _node.Id ? PollInterval : null;
         }
         catch (Exception e) when (e is not (PageLogException or OperationCanceledException))

@@ -27,6 +27,13 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     private volatile ClusterDatabase[] _all = [];
     private volatile Surroundings? _node;
     private volatile string? _problem;
+
+    /// <summary>It has had databases, and has not yet read which exist now.</summary>
+    private volatile bool _awaitsCatalogs;
+
+    /// <summary>From then on, a database without a transaction is a new one, and has nothing to rebuild.</summary>
+    private volatile bool _wasWhole;
+
     private Task? _watching;
     private Task _closing = Task.CompletedTask;
 
@@ -38,6 +45,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         try
         {
             _configured = _settings.Databases.ToDictionary(name => name, name => _root.Prepare(name, id: ""));
+            _awaitsCatalogs = _root.WasUsed;
         }
         catch
         {
@@ -66,6 +74,18 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     public IEnumerable<string> Alarms => _all
         .Select(database => database.Problem is { } problem ? $"SQLite database {database.Name}: {problem}" : null)
         .Append(_problem).OfType<string>();
+
+    /// <summary>What the node has yet to rebuild, in words; or null.</summary>
+    public string? Rebuilding
+    {
+        get
+        {
+            if (_awaitsCatalogs && !(_node?.Self.FeatureLevel() < FeatureLevels.PeerRequests)) return "its SQLite databases";
+            var awaited = Array.Find(_all, database => database.IsRebuilding && (!_wasWhole || database.Head.Position > 0));
+            _wasWhole |= awaited is null;
+            return awaited is null ? null : $"the SQLite database {awaited.Name}";
+        }
+    }
 
     public static string Missing(string name) =>
         $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
@@ -189,6 +209,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         foreach (string name in state.Databases.Keys)
             if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
         _problem = null;
+        if (_awaitsCatalogs) _awaitsCatalogs = !ShardsIn(_node!.Router.Map).All(_catalogs.ContainsKey);
         return state;
     }
 

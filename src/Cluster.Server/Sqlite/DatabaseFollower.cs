@@ -34,6 +34,9 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
 
     public long ClearedIn => _clearedIn;
 
+    /// <summary>It has had all that was committed when it began. Any thread.</summary>
+    public bool HasCaughtUp { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
     /// <summary>An alarm while an update takes too long. Any thread.</summary>
     public string? Delay => Environment.TickCount64 - Volatile.Read(ref _applyingSince) > SlowApplyMillis
         ? $"an update of {path} is slow or waits for a reader's transaction to end"
@@ -46,8 +49,12 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         if (head.Revision < _firstRevision) return;
         if (_copy is { IsDetached: true }) Dispose();
         if (_copy is null || head.ClearedIn > _clearedIn) (Position, _clearedIn) = (0, head.ClearedIn);
-        if (head.Position <= Position) return;
+        if (head.Position > Position) Update(head, cancellation);
+        HasCaughtUp = true;
+    }
 
+    private void Update(PageLogHead head, CancellationToken cancellation)
+    {
         if (_copy is null) database.Folder.Create();
         var store = new PageLogStore(database.Log.Local);
         var chain = ChainTo(head, store, cancellation);

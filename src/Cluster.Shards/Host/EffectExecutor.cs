@@ -249,6 +249,7 @@ internal sealed class EffectExecutor(
     {
         context.Logger.Info("leads in term {Term} from LSN {LastLsn} on", term.Value, _store.LastLsn.Value);
         context.Cell.Counters.Elected();
+        context.Cell.LeaderFailures.Clear();
         _leadership.Begin(term, now);
         parts.Moves.BeginLeading(now);
         parts.Registry.BeginLeading();

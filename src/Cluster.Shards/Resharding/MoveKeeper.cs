@@ -113,6 +113,7 @@ internal sealed class MoveKeeper(
     {
         if (!_reads.Remove(read, out var batch)) return;
         _failures = read.Failure is null ? 0 : _failures + 1;
+        context.Cell.LeaderFailures.Note("the keys cannot be read for a move", read.Failure?.Message);
         if (read.Failure is not null && _failures == 1) context.Logger.Error(read.Failure, "reading for a move has failed");
         if (batch is not null) Reply(batch, read, now);
         else if (read.Failure is not null) DueAt = now + RetryMicros;

@@ -125,6 +125,9 @@ public sealed class ShardCell(int shard)
     /// <summary>Of the local replica's files.</summary>
     internal DamageList Damage { get; set; } = new();
 
+    /// <summary>Of the work that only a leader does.</summary>
+    internal LastingFailures LeaderFailures { get; } = new();
+
     /// <summary>Refreshed a few times per second.</summary>
     public IReadOnlyList<ReplicaStatus> Replicas => _replicas;
 

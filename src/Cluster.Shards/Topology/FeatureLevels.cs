@@ -44,4 +44,10 @@ public static class FeatureLevels
 
     /// <summary>A bucket may hold collections of documents.</summary>
     public const int DocumentCollections = 9;
+
+    /// <summary>A small tail of the archive lies within its side object.</summary>
+    public const int InlineTails = 9;
+
+    /// <summary>A node reports that it rebuilds its SQLite databases or buckets.</summary>
+    public const int RebuildReports = 9;
 }

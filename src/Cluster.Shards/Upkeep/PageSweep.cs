@@ -84,6 +84,7 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
         if (read != _reading) return;
         _reading = null;
         foreach (var range in read.Ranges) _garbage.Enqueue(range);
+        context.Cell.LeaderFailures.Note("the pages of deleted collections cannot be freed", read.Failure?.Message);
         if (read.Failure is not { } failure) return;
         context.Logger.Error(failure, "reading the markers of deleted collections has failed; their pages stay until it succeeds");
         _nextAt = now + FailurePauseMicros;

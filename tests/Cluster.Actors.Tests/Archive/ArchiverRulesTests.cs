@@ -162,13 +162,13 @@ public sealed class ArchiverRulesTests
         queue.Plan([Status(0), Status(0) with { Shard = 1 }], all: true, time: 0);
         Assert.Equal(0, queue.Begin(0, static _ => true));
         Assert.Null(queue.Begin(0, static _ => true));
-        queue.Ended(failed: true, now: 0);
+        queue.Ended("refused", now: 0);
         Assert.Equal(1, queue.Begin(1, static _ => true));
-        queue.Ended(failed: false, now: 2);
+        queue.Ended(failure: null, now: 2);
         Assert.Null(queue.Begin(59_999_999, static _ => true));
         Assert.Null(queue.Begin(60_000_000, static _ => false));
         Assert.Equal(0, queue.Begin(60_000_000, static _ => true));
-        queue.Ended(failed: true, now: 60_000_000);
+        queue.Ended("refused", now: 60_000_000);
         queue.Forget(0);
         Assert.Null(queue.Begin(200_000_000, static _ => true));
     }
@@ -181,7 +181,7 @@ public sealed class ArchiverRulesTests
         queue.Plan([Status(0)], all: false, Now);
         Assert.Equal(0, queue.Begin(0, static _ => true));
         queue.Plan([Status(0)], all: false, Now);
-        queue.Ended(failed: false, now: 1);
+        queue.Ended(failure: null, now: 1);
 
         // A status that was taken before the end.
         queue.Plan([Status(0)], all: false, Now);
@@ -193,7 +193,7 @@ public sealed class ArchiverRulesTests
         queue.Plan([Status(0) with { NewestSnapshot = Now }], all: true, Now);
         Assert.Equal(0, queue.Begin(4, static _ => true));
         queue.Plan([Status(0) with { NewestSnapshot = Now }], all: true, Now);
-        queue.Ended(failed: false, now: 5);
+        queue.Ended(failure: null, now: 5);
         Assert.Equal(0, queue.Begin(6, static _ => true));
     }
 

@@ -36,6 +36,8 @@ internal sealed class ReplicatedShard : IDisposable
 
     public bool IsAtLevel8 { get; set; }
 
+    public bool IsAtLevel9 { get; set; }
+
     public int Leader { get; private set; }
 
     public ShardStore Store => _replicas[Leader].Store;
@@ -111,6 +113,7 @@ internal sealed class ReplicatedShard : IDisposable
             Source = new ArchiveSource(Store, _term)
             {
                 IsSteady = () => _rest is not null, Rest = () => _rest, AllowsLevel8 = () => IsAtLevel8,
+                AllowsInlineTails = () => IsAtLevel9,
             };
         }
 

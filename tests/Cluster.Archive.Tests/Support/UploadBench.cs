@@ -1,3 +1,4 @@
+using Cluster.Archive.Layout;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
@@ -29,6 +30,8 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public bool Encrypt { get; init; }
 
+    public bool Layers { get; init; }
+
     public ArchiveInfo? Info { get; init; }
 
     public RetentionPolicy? Retention { get; init; }
@@ -58,6 +61,7 @@ internal sealed class UploadBench : IAsyncDisposable
             Process = Guid.NewGuid(),
             SpoolFolder = Path.Combine(_folder, folder ?? $"{_archivers.Count}", "spool"),
             Recipients = Encrypt ? [Recipient] : [],
+            LayersSnapshots = Layers,
             Retries = retries,
             Info = Info,
             Retention = Retention,
@@ -119,8 +123,9 @@ internal sealed class UploadBench : IAsyncDisposable
             var at = chain.StartMark.Lsn;
             foreach (var step in chain.Steps)
             {
-                var stored = await ObjectTransfer.ReadAsync(Remote ?? Store, Place.Path + step.Object.Name, 64 << 20, ArchiveBench.Retries);
-                using var decoded = ArchiveContent.Decode(new MemoryStream(stored), step.Object.Encoding, [ArchiveBench.Identity]);
+                await using var stored =
+                    await InlineContent.OpenAsync(Remote ?? Store, Place.Path, step.Object.Files[0], ArchiveBench.Retries, default);
+                using var decoded = ArchiveContent.Decode(stored.Content, step.Object.Encoding, [ArchiveBench.Identity]);
                 var plain = new MemoryStream();
                 await decoded.Plain.CopyToAsync(plain);
                 plain.Position = step.Range.Offset;

@@ -283,6 +283,57 @@ public sealed class AlarmScenarios : IDisposable
         await node.IsHealthyAsync();
     }
 
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "unrestorable test-restore archive-off")]
+    public async Task An_unreadable_object_is_deleted_and_an_archive_that_is_off_frees_its_log()
+    {
+        using var node = await AloneAsync("cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.wal-keep-bytes=1MiB");
+        node.OwnDefinitions.AddRange(
+            $"cluster.archive.url={PathOf("archive")}", "cluster.archive.check-interval=1s", "cluster.archive.test-restore-interval=1s");
+        await node.StopAsync();
+        await node.StartAsync();
+        string[] leases = [];
+        await Poll.UntilAsync("it archives", () => Directory.Exists(PathOf("archive"))
+            && (leases = Directory.GetDirectories(PathOf("archive"), "leases", SearchOption.AllDirectories)) is not []);
+        string unreadable = Path.Combine(leases[0], "..", "notes.side");
+        await File.WriteAllTextAsync(unreadable, "no side object");
+        Assert.Contains("notes.side", (await node.AlarmAsync("unrestorable", "delete those that are unreadable")).Text);
+        await node.AlarmAsync("test-restore", "archive verify");
+        await node.RunAsync("archive status", exitCode: 1);
+        File.Delete(unreadable);
+        await node.IsHealthyAsync();
+        Assert.Matches("backup: restorable to .*; contents .*; test restore 2", await node.RunAsync("status"));
+
+        node.OwnDefinitions.Clear();
+        await node.StopAsync();
+        await node.StartAsync();
+        for (int round = 0; round < 20; round++) await FillAsync(node, 4);
+        await node.FollowAsync((await node.AlarmAsync("archive-off", "slot drop archive")).Remedy);
+        await node.IsHealthyAsync();
+        await Poll.UntilAsync("the log is freed", () => Directory.GetFiles(ShardOf(node), "wal-*.seg").Length < 10);
+    }
+
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "file failure")]
+    public async Task A_file_that_would_fail_the_next_start_is_corrected_and_failing_work_is_repeated()
+    {
+        string users = PathOf("users.acl"), obstacle = Path.Combine(PathOf("one"), "clock.state.tmp");
+        await File.WriteAllTextAsync(users, "user default on nopass ~* &* +@all");
+        using var node = await AloneAsync($"cluster.resp.acl-file={users}");
+        await File.WriteAllTextAsync(users, "user default on nopass ~* &* +@reed");
+        Assert.Contains("+@reed", (await node.AlarmAsync("file", "Correct that file")).Text);
+        File.Delete(users);
+        await Poll.UntilAsync("the alarm names the loss", async () =>
+            (await node.AlarmAsync("file", "Correct that file")).Text is var text && text.Contains("is missing") ? null : text);
+        await File.WriteAllTextAsync(users, "user default on nopass ~* &* +@all");
+        await node.IsHealthyAsync();
+
+        await node.StopAsync();
+        Directory.CreateDirectory(obstacle);
+        await node.StartAsync();
+        Assert.Contains("clock.state", (await node.AlarmAsync("failure", "tries again")).Text);
+        Directory.Delete(obstacle);
+        await node.IsHealthyAsync();
+    }
+
     [Theory, Trait("Tier", "3"), Trait(Alarms, "slot-at-risk slot-lost")]
     [InlineData("slot-at-risk", 80)]
     [InlineData("slot-lost", 120)]

@@ -14,7 +14,7 @@ public class WatchedFileTests
         File.SetLastWriteTimeUtc(next, DateTime.UnixEpoch);
         File.SetLastWriteTimeUtc(path, DateTime.UnixEpoch);
         var changed = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var watch = new WatchedFile(() => changed.TrySetResult(File.ReadAllText(path)), path);
+        using var watch = new WatchedFile(() => changed.TrySetResult(File.ReadAllText(path)) ? null : "twice", path);
 
         File.Move(next, path, overwrite: true);
         Assert.Equal("two", await changed.Task.WaitAsync(TimeSpan.FromSeconds(60)));

@@ -16,6 +16,7 @@ internal static class StatusText
         }));
         to.WriteLine();
         if (status.Verdict is { } verdict) WriteVerdict(verdict, status.Nodes, to);
+        if (status.Backup is { } backup) to.WriteLine($"backup: {backup}");
         if (status.Move is { } move) to.WriteLine(move);
         foreach (string advice in status.Advice ?? []) to.WriteLine($"advice: {advice}");
         if (status.Alarms.Length == 0) to.WriteLine("no alarms");

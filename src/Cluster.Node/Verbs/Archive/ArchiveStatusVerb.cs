@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Cluster.ObjectStores.Stores;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Http.Documents;
 using Cluster.Storage;
@@ -15,7 +16,7 @@ internal static class ArchiveStatusVerb
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     public static Command Create() => Create("status",
-        "Shows the archiving progress of each shard; exit code 1 if one is behind or failing.", order: false);
+        "Shows the archiving progress of each shard; exit code 1 if one is behind, failing or not restorable.", order: false);
 
     public static Command CreateSnapshot() => Create("snapshot", "Requests a snapshot of every shard; "
         + "exit code 1 if a shard cannot take one. `archive status` shows when they are done.",
@@ -83,7 +84,8 @@ internal static class ArchiveStatusVerb
 
     /// <summary>The count excludes the meta shard. An older node does not report it.</summary>
     private static bool IsEveryShardReady(ArchiveDocument status) =>
-        status.Nodes.Where(node => node.State is "archiving" or "behind").SelectMany(node => node.Shards ?? [])
+        status.Nodes.Where(node => node.State is "archiving" or "behind" or ArchiveDocument.Unrestorable)
+            .SelectMany(node => node.Shards ?? [])
             .Where(shard => shard.State != "looking").DistinctBy(shard => shard.Shard).Count() > (status.ShardCount ?? 1);
 
     private static Task<ArchiveDocument> AskAsync(Uri url, bool order, CancellationToken cancellation)
@@ -101,6 +103,10 @@ internal static class ArchiveStatusVerb
             foreach (string problem in node.Problems ?? []) output.WriteLine($"  PROBLEM: {problem}");
         }
 
+        if (BackupStatus.Join(status.Nodes.Select(node => node.Backup)) is { } backup) output.WriteLine($"backup: {backup}");
+        if (status.Nodes.Select(node => node.MonthlyRequests).OfType<StoreRequests>().ToList() is [_, ..] all)
+            output.WriteLine($"requests in 30 days, at the rate of the last hour: {all.Sum(one => one.Puts):N0} PUT, "
+                + $"{all.Sum(one => one.Lists):N0} LIST, {all.Sum(one => one.Gets):N0} GET, {all.Sum(one => one.Deletes):N0} DELETE");
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} "
             + $"{"whole files",12} newest snapshot");

@@ -9,7 +9,7 @@ namespace Cluster.Node.Verbs.Archive;
 
 /// <summary>
 /// `archive restore --keys PATTERN --into HOST:PORT`: restores keys into a running cluster, for example after an accidental delete. It
-/// restores to a temporary folder, then writes the keys as a client, with their remaining time to live.
+/// restores them to a temporary folder, then writes them as a client, with their remaining time to live.
 /// </summary>
 internal static class KeyRestore
 {
@@ -32,12 +32,12 @@ internal static class KeyRestore
             using var folder = ScratchFolder.Create(scratch ?? Path.GetTempPath());
             using var writers = new WriterPool();
             using var progress = new ProgressLine(errors);
+            byte[] glob = Encoding.UTF8.GetBytes(pattern);
             var options = ArchiveRestoreVerb.OptionsOf(archive, folder.Content, writers, keepExpired, acceptGap, progress) with
-                { Waiting = errors.WriteLine };
+                { Waiting = errors.WriteLine, OnlyKeys = pattern == "*" ? null : name => GlobPattern.Matches(glob, name) };
             var report = await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
             progress.Dispose();
             foreach (var lacking in report.Lacking) await errors.WriteLineAsync(RestorePlanText.Of(lacking)).ConfigureAwait(false);
-            byte[] glob = Encoding.UTF8.GetBytes(pattern);
             foreach (var shard in report.Shards)
             {
                 if (shard.Shard < 0) continue;

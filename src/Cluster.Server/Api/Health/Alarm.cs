@@ -24,6 +24,9 @@ internal enum AlarmKind
     Damaged,
     RecordsLost,
     Archive,
+    ArchiveOff,
+    Unrestorable,
+    TestRestore,
     WritesStopped,
     Heartbeat,
     SlotAtRisk,
@@ -31,6 +34,8 @@ internal enum AlarmKind
     Database,
     Bucket,
     Settings,
+    File,
+    Failure,
 }
 
 /// <summary>A line of `cluster status`, and what ends it.</summary>

@@ -91,7 +91,8 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         Shards is [] ? "starting"
         : Find(node)?.IsReader == true && !Shards.Any(shard => shard.Involves(node)) ? null
         : DamageOn(node) ?? Describe("no leader is reachable", Needed.Where(shard => shard.Leader is null))
-            ?? Describe("without this node too few replicas can store a write", Needed.Where(shard => !CommitsWithout(shard, node)));
+            ?? Describe("without this node too few replicas can store a write", Needed.Where(shard => !CommitsWithout(shard, node)))
+            ?? RebuildBesides(node);
 
     /// <summary>
     /// Null if all replicas that the nodes allow are in service, and that node may stop. A single node, and a cluster that has the one or
@@ -103,7 +104,8 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         : DamageOn(node)
             ?? Describe("not all replicas are in service",
                 Shards.Where(shard => !IsInPlace(shard) || !shard.Voters.All(one => one.IsInService) || LacksReader(shard, node)))
-            ?? ((IsAlone || Replicas < 3) && !ShortOfCopies.Any() ? null
+            ?? RebuildBesides(node)
+        ?? ((IsAlone || Replicas < 3) && !ShortOfCopies.Any() ? null
                 : (this with { Policy = WritePolicy.Quorum }).WhyNotStop(node));
 
     /// <summary>The shards in which that node's replica is yet to come into service.</summary>
@@ -150,6 +152,12 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         ShardList.After(problem, shards.Select(shard => shard.Shard));
 
     private int MarginOf(ShardFacts shard) => MarginOf(Storing(shard), shard.Voters.Length, shard.IsMeta);
+
+    /// <summary>Such a voter cannot take over a writer yet, so that node may be the only one that can serve.</summary>
+    private string? RebuildBesides(Guid node) => Serving.SelectMany(shard => shard.Voters)
+        .FirstOrDefault(voter => voter.Condition == ReplicaCondition.Rebuilding && voter.Node.Id != node) is { } other
+        ? $"{other.Node.Name} still rebuilds its SQLite databases or buckets"
+        : null;
 
     private string? DamageOn(Guid node) =>
         Describe("this node's files are damaged", Shards.Where(shard => shard.On(node)?.Condition == ReplicaCondition.Damaged));

@@ -28,7 +28,7 @@ internal sealed record NodeFacts(
 internal sealed record ReplicaFacts(NodeFacts Node, bool Votes, ReplicaCondition Condition)
 {
     /// <summary>It would store a record now.</summary>
-    public bool IsInService => Condition is ReplicaCondition.Current or ReplicaCondition.Damaged;
+    public bool IsInService => Condition is ReplicaCondition.Current or ReplicaCondition.Damaged or ReplicaCondition.Rebuilding;
 
     public bool IsFull => Condition is ReplicaCondition.DiskFull or ReplicaCondition.MemoryFull;
 

@@ -3,6 +3,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis.Diagnostics;
 
 namespace Cluster.Server.Api.Health;
@@ -10,9 +11,10 @@ namespace Cluster.Server.Api.Health;
 /// <summary>What one node answers about itself.</summary>
 /// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>
 /// <param name="Readers">By node, in the shards that this one leads.</param>
+/// <param name="Backup">Null without an archive.</param>
 internal sealed record NodeFindings(
     Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null,
-    string[]? Advice = null)
+    BackupStatus? Backup = null, string[]? Advice = null)
 {
     /// <summary>Without the names of keys that the caller may not read.</summary>
     public NodeFindings For(Caller caller) => this with

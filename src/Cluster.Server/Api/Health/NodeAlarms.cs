@@ -1,6 +1,8 @@
 using Cluster.Actors.Slots;
 using Cluster.Node.Http;
+using Cluster.Server.Http.Documents;
 using Cluster.Server.Resources;
+using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Server.Api.Health;
@@ -15,14 +17,21 @@ internal static class NodeAlarms
         string name = resp.NodeName;
         var alarms = OfProcess(resp, health, name);
         if (resp.Backend is { } backend)
-            alarms = [.. alarms, .. OfReplicas(backend.Directory, name), .. OfArchive(backend, name), .. OfSlots(backend.Directory)];
+        {
+            alarms =
+            [
+                .. alarms, .. OfReplicas(backend.Directory, name), .. OfArchiveSlot(backend, name), .. OfArchive(backend, name),
+                .. OfSlots(backend.Directory), .. OfSlotRoom(backend.Directory, health.SpareDiskBytes, name),
+            ];
+        }
+
         var settings = health.Settings?.Judge();
         alarms = alarms.Concat(settings?.Alarms ?? []);
         string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source())];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
             resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
-            advice is [] ? null : advice);
+            BackupStatus.Of(resp.Backend?.Archive), advice is [] ? null : advice);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
@@ -31,6 +40,14 @@ internal static class NodeAlarms
     public static IEnumerable<Alarm> OfBuckets(IEnumerable<string> problems, string node) => problems.Select(problem =>
         Alarm.Of(AlarmKind.Bucket, problem, $"Fix the named cause on {node}. The node then brings its copy up to date."));
 
+    /// <summary>The node goes on with what it has read before.</summary>
+    public static IEnumerable<Alarm> OfFiles(IEnumerable<string?> problems, string node) => problems.OfType<string>().Select(problem =>
+        Alarm.Of(AlarmKind.File, $"a file is not in force, and the next start would fail: {problem}",
+            $"Correct that file on {node}, which reloads it. Do not restart {node} before that."));
+
+    private static Alarm OfFailure(string text, string name) =>
+        Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
+
     private static IEnumerable<Alarm> OfProcess(RespServices resp, NodeHealth health, string name)
     {
         if (health.Pending is { } cause)
@@ -38,6 +55,10 @@ internal static class NodeAlarms
                 ? $"Start the seed nodes of {name}. A cluster admits it only while a majority runs. If that is lost for good, "
                     + "the survivors need `cluster unsafe-recover` (docs/operations/repair.md)."
                 : $"Wait for {name} to start or stop. If that lasts, read its log, and start a majority of the nodes.");
+        else if (health.Rebuilding() is { } what)
+            yield return Alarm.Of(AlarmKind.NotReady, $"not ready: it still rebuilds {what}",
+                $"Wait, and keep the other nodes running. If that lasts, follow the other alarms, and read the log of {name}.");
+        foreach (string failure in resp.Failures.All) yield return OfFailure(failure, name);
         foreach (string other in (health.Shards?.CutLinks ?? []).Select(resp.Topology.Current.NameOf))
             yield return Alarm.Of(AlarmKind.CutLink, $"one of its links is cut: that with {other}",
                 $"Check the network between {name} and {other}, and the certificates of both.");
@@ -61,6 +82,11 @@ internal static class NodeAlarms
                 $"Keep the other nodes running, so that they repair {name}, and check its device. If no replica has an intact copy, "
                 + "delete the keys that the log names, or set them again. A replication slot keeps a damaged segment until its consumer "
                 + "has passed it, or the slot is dropped."),
+            .. cells.Where(cell => cell.HasLocalReplica).Select(cell => cell.Damage.Unchecked).OfType<string>().Take(ObstaclesMax)
+                .Select(cause => OfFailure($"the scrub could not check {cause}", name)),
+            .. cells.Where(cell => cell.State == ShardState.Leading)
+                .SelectMany(cell => cell.LeaderFailures.All, (cell, text) => OfFailure(ShardList.Before(text, [cell.Shard])!, name))
+                .Take(ObstaclesMax),
             .. cells.Where(cell => cell is { Obstacle: not null, Leadership.Leader: null }).Take(ObstaclesMax).SelectMany(cell =>
                 Alarm.OfShards(AlarmKind.RecordsLost, $"{cell.Obstacle}", [cell.Shard],
                     $"Take those steps on {name}, or restore from the archive.")),
@@ -70,6 +96,29 @@ internal static class NodeAlarms
             Alarm.OfShards(kind, problem, cells.Where(cell => cell.HasLocalReplica && holds(cell)).Select(cell => cell.Shard), remedy);
     }
 
+    /// <summary>The slot shows that the cluster has archived the shard. No limit applies to it.</summary>
+    private static Alarm[] OfArchiveSlot(RespBackend backend, string name) => backend.Archive is not null ? [] : Alarm.OfShards(
+        AlarmKind.ArchiveOff, "nothing is archived, and the log is kept for the archive without a limit",
+        from cell in backend.Directory.Running
+        where cell.State == ShardState.Leading && cell.Slots.Slots.Any(one =>
+            one is { Slot: { Name: ArchiveSource.SlotName, Kind: ReplicationSlotKind.Archiver, IsValid: true }, BytesBeforeLoss: < 0 })
+        select cell.Shard,
+        $"Set `cluster.archive.url` on {name}, and restart it. If no node is to archive any more, "
+        + $"run `cluster slot drop {ArchiveSource.SlotName}`.");
+
+    /// <summary>The disk is half way to full when a slot keeps as much as is left, unless its limit comes first.</summary>
+    private static IEnumerable<Alarm> OfSlotRoom(ShardDirectory directory, Func<long> spareBytes, string name) =>
+        from cell in directory.Running
+        where cell.HasLocalReplica
+        from standing in cell.Slots.Slots
+        where standing.Slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica }
+        group standing by standing.Slot.Name into slot
+        let kept = slot.Sum(one => one.RetainedBytes)
+        let spare = Math.Max(spareBytes(), 1 << 20)
+        where kept > spare && (slot.Any(one => one.BytesBeforeLoss < 0) || slot.Sum(one => one.BytesBeforeLoss) > spare)
+        select Alarm.Of(AlarmKind.SlotAtRisk, $"replication slot {slot.Key} keeps more log than the disk has left",
+            $"Start what consumes it, or give {name} more disk. If nothing needs it, run `cluster slot drop {ShellWord.Of(slot.Key)}`.");
+
     private static IEnumerable<Alarm> OfArchive(RespBackend backend, string name)
     {
         if (backend.Archive is not { Report: var report } archive) yield break;
@@ -77,8 +126,16 @@ internal static class NodeAlarms
         string remedy = report.IsExcluded ? $"Stop the process that runs on a copy of the folder of {name}. After a crash, wait 30 s."
             : cause is null ? "Wait for the uploads."
             : $"Fix the cause ({cause.ReplaceLineEndings(" ")}). Then `cluster archive snapshot` tries again at once.";
-        if (!report.IsWell)
+        if (report.IsAiling)
             yield return Alarm.Of(AlarmKind.Archive, "archiving is behind or failing; see `cluster archive status`", remedy);
+        if (report.Restorable?.Problem is { } problem)
+            yield return Alarm.Of(AlarmKind.Unrestorable, $"the archive cannot restore the cluster: {problem}",
+                "Give all nodes one `cluster.archive.url`, and mount the same folder on each. Stop whatever deletes, changes or freezes "
+                + "its objects, and delete those that are unreadable. Then run `cluster archive snapshot`.");
+        if (archive.TestRestoreFailure is { } test)
+            yield return Alarm.Of(AlarmKind.TestRestore, $"the test restore has failed: {test}",
+                "Fix the named cause. `cluster archive verify` names damaged objects: put them back, or run `cluster archive snapshot`. "
+                + "The test is repeated after a snapshot, and within an hour.");
         var stopped = backend.Directory.Running.Where(cell => cell is { HasLocalReplica: true, WritesStopped: true });
         if (ShardList.Before("writes are stopped until the archive catches up", stopped.Select(cell => cell.Shard)) is { } text)
             yield return Alarm.Of(AlarmKind.WritesStopped, text, remedy);

@@ -12,6 +12,16 @@ internal static class ArchiveMetrics
         var (report, counters) = (archive.Report, archive.Archiver.Counters);
         to.Gauge("cluster_archive_well", "1 while everything that this node leads is archived and nothing fails.")
             .Sample(report.IsWell ? 1 : 0);
+        var restorable = to.Gauge("cluster_archive_restorable_timestamp_seconds",
+            "The latest moment that the store can restore, by this leader's last check; 0: none.");
+        if (report.Restorable is { } check) restorable.Sample((check.Through ?? 0) / 1e6);
+        var verified = to.Gauge("cluster_archive_verified_timestamp_seconds",
+            "When the contents of the shards that this node leads were last read back; 0: not all have been.");
+        if (report.Shards.Count > 0) verified.Sample((archive.Contents.OldestOf(report.Shards) ?? 0) / 1e6);
+        var requests = to.Counter("cluster_archive_requests_total", "The archiver's requests to the store.");
+        var (puts, lists, gets, deletes) = archive.Archiver.Requests;
+        foreach (var (kind, count) in new[] { ("put", puts), ("list", lists), ("get", gets), ("delete", deletes) })
+            requests.Sample("kind", kind, count);
         Shards(to, report, "cluster_archive_lsn", "Newest record in the archive.", static shard => shard.Archived.Value);
         Shards(to, report, "cluster_archive_segments_lsn", "Newest record that is archived in a whole segment.",
             static shard => shard.Segments.Value);

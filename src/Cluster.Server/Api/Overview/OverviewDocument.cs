@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Http.Documents;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Api.Overview;
@@ -13,7 +14,8 @@ namespace Cluster.Server.Api.Overview;
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
-    MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null)
+    MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null,
+    BackupStatus? Backup = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(
@@ -47,7 +49,8 @@ internal sealed record OverviewDocument(
         return new(
             self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
             [.. shards], verdict.Alarms, Events: [],
-            status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null, topology.Epoch, topology.Level);
+            status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null, topology.Epoch, topology.Level,
+            status.Backup);
     }
 
     private static ShardRow RowOf(ClusterHealth health, ShardFacts shard, NodeOverview.ReplicaUsage[] reported)

@@ -1,4 +1,5 @@
 using Cluster.Server.Api.Health;
+using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
@@ -11,9 +12,10 @@ namespace Cluster.Server.Api.Status;
 /// <param name="Move">The one under way.</param>
 /// <param name="Advice">What would help, with its commands.</param>
 /// <param name="Verdict">An older release sends none.</param>
+/// <param name="Backup">Null without an archive.</param>
 internal sealed record ClusterStatus(
     ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms, MoveProgress? Move = null, string[]? Advice = null,
-    ClusterStatus.VerdictRow? Verdict = null)
+    ClusterStatus.VerdictRow? Verdict = null, BackupStatus? Backup = null)
 {
     /// <param name="NeededBecause">Why it may not stop.</param>
     /// <param name="Role">"reader", or absent for a voter.</param>
@@ -51,7 +53,7 @@ internal sealed record ClusterStatus(
         return new ClusterStatus(
             [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health, answers))], [.. health.Serving.Select(RowOf)],
             [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move.WithoutKeys() : null,
-            advice is [] ? null : advice, verdict);
+            advice is [] ? null : advice, verdict, BackupStatus.Join(answers.Select(answer => answer.Backup)));
     }
 
     /// <param name="view">Null if it has joined just now.</param>

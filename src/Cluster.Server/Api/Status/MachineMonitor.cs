@@ -35,6 +35,9 @@ internal sealed class MachineMonitor(
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid after {end:u}",
                 $"Replace the file of `cluster.tls.{(Issuer is null ? "certificate" : "authority")}` on {node}"
                 + (Issuer is null ? ", which reloads it." : ", and restart that node."));
+        if (certificate?.NotBefore is { } begin && begin > DateTime.UtcNow)
+            yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid before {begin:u}",
+                $"Wait until then, or replace the file of `cluster.tls.certificate` on {node}.");
         if (certificate is { IsUntrusted: true } && topology.Current.Nodes.Length > 1)
             yield return Alarm.Of(AlarmKind.CertificateUntrusted, "it does not trust the authority of its own certificate",
                 $"Replace the certificate of {node}, or restart all nodes with its authority in `SSL_CERT_FILE`.");

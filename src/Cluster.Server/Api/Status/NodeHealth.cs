@@ -23,6 +23,12 @@ public sealed class NodeHealth
     /// <summary>Why the node serves no data, whatever its shards do. Returns null if it does.</summary>
     internal Func<string?> Hold { get; set; } = static () => null;
 
+    /// <summary>The free space that writes may still take.</summary>
+    internal Func<long> SpareDiskBytes { get; set; } = static () => long.MaxValue;
+
+    /// <summary>The SQLite databases or buckets whose files are not yet up to date after the start, in words; or null.</summary>
+    internal Func<string?> Rebuilding { get; set; } = static () => null;
+
     /// <summary>Null = ready. The host sets it while the node starts or stops; in between the shards decide.</summary>
     public string? NotReadyBecause { get => _notReadyBecause ?? Shards?.Problem() ?? Hold(); set => _notReadyBecause = value; }
 
@@ -42,13 +48,14 @@ public sealed class NodeHealth
     }
 
     /// <inheritdoc cref="ClusterHealth.WhyNotReplicated"/>
-    internal string? NotReplicatedBecause => _notReadyBecause ?? Survey?.Take().WhyNotReplicated(Survey.Self) ?? Hold();
+    internal string? NotReplicatedBecause => _notReadyBecause ?? Survey?.Take().WhyNotReplicated(Survey.Self) ?? Hold()
+        ?? (Rebuilding() is { } what ? $"this node still rebuilds {what}" : null);
 
     /// <inheritdoc cref="ClusterHealth.WhyNotStop"/>
     internal string? NotStoppableBecause => Verdict.WhyNotStop(Survey?.Self ?? Guid.Empty);
 
     /// <summary>Unlike <see cref="NotReplicatedBecause"/>, it ends also in a cluster of too few nodes.</summary>
-    internal bool AwaitsReplicas => Pending is not null || Verdict.IsSettling(Survey?.Self ?? Guid.Empty);
+    internal bool AwaitsReplicas => Pending is not null || Rebuilding() is not null || Verdict.IsSettling(Survey?.Self ?? Guid.Empty);
 
     internal ConcurrentQueue<Func<IEnumerable<Alarm>>> AlarmSources { get; } = new();
 

@@ -65,6 +65,9 @@ internal sealed class RemotingCertificate : IDisposable
 
     public RemotingTls Tls { get; }
 
+    /// <summary>That of a certificate which only remoting uses.</summary>
+    public string? Problem => _owned?.Problem;
+
     public void Dispose() => _owned?.Dispose();
 
     private static X509Certificate2Collection? RootsIn(string? file)

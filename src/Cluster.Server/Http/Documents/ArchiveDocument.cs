@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Cluster.Actors.Archive;
+using Cluster.ObjectStores.Stores;
 using Cluster.Server.Http.Serving;
 using Cluster.Storage.Archive.Layout;
 
@@ -12,10 +13,14 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
     /// <summary>The state of a node that does not answer. Its row has no other fields.</summary>
     public const string Silent = "silent";
 
+    /// <summary>The state of a node whose uploads work, but which has found that a restore would not.</summary>
+    public const string Unrestorable = "unrestorable";
+
     public sealed record NodeRow(
         string Node, string State, string? Address = null, double? LastLagSeconds = null, long? Tails = null, long? MergedTails = null,
         long? Segments = null, long? Snapshots = null, long? Bytes = null, long? Failures = null, long? UploadBytesPerSecond = null,
-        string[]? Problems = null, ShardRow[]? Shards = null) : IWritesNulls
+        string[]? Problems = null, ShardRow[]? Shards = null, BackupStatus? Backup = null, StoreRequests? MonthlyRequests = null)
+        : IWritesNulls
     {
         public bool WritesNull(string field) => field == "address" && State != Silent;
     }
@@ -35,7 +40,7 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
         return new(
             node, StateOf(archive, report), report.Address, counters?.LastLag.TotalSeconds, counters?.Tails, counters?.MergedTails,
             counters?.Segments, counters?.Snapshots, counters?.Bytes, counters?.Failures, archive?.Archiver.UploadBytesPerSecond,
-            [.. report.Failures], [.. shards]);
+            [.. report.Failures, .. ObstaclesOf(archive, report)], [.. shards], BackupStatus.Of(archive), report.MonthlyRequests);
     }
 
     /// <summary>A node is behind while a shard is finding its position, needs a snapshot or has a problem.</summary>
@@ -44,5 +49,13 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
         : report.IsExcluded ? "excluded"
         : report.Failures.Count > 0 ? "failing"
         : report.Address is null ? "starting"
+        : ObstaclesOf(archive, report).Any() ? Unrestorable
         : report.IsWell ? "archiving" : "behind";
+
+    /// <summary>What the check or the test restore has found.</summary>
+    public static IEnumerable<string> ObstaclesOf(ArchiveContext? archive, ArchiveReport report)
+    {
+        if (report.Restorable?.Problem is { } problem) yield return $"the archive cannot restore the cluster: {problem}";
+        if (archive?.TestRestoreFailure is { } failure) yield return $"the test restore has failed: {failure}";
+    }
 }

@@ -25,7 +25,9 @@ internal static class ArchiveText
         text.Append(CultureInfo.InvariantCulture, $"archive_bytes:{counters.Bytes}\r\narchive_failures:{counters.Failures}\r\n");
         if (archive.Archiver.UploadBytesPerSecond is { } speed)
             text.Append(CultureInfo.InvariantCulture, $"archive_upload_bytes_per_second:{speed}\r\n");
-        foreach (string failure in report.Failures)
+        if (BackupStatus.Of(archive)?.RestorableTo is { } moment)
+            text.Append(CultureInfo.InvariantCulture, $"archive_restorable_to:{moment}\r\n");
+        foreach (string failure in report.Failures.Concat(ArchiveDocument.ObstaclesOf(archive, report)))
             text.Append(CultureInfo.InvariantCulture, $"archive_problem:{failure.ReplaceLineEndings(" ")}\r\n");
         foreach (var shard in report.Shards)
         {

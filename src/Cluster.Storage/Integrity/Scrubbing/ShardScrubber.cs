@@ -25,6 +25,7 @@ internal sealed class ShardScrubber : IStorageParticipant
     private volatile Parts? _parts;
     private IEnumerator<long>? _pass;
     private long _foundBefore;
+    private volatile bool _hasFailed;
     private NextStep? _next;
 
     /// <summary>Dropped at the stop, so that a pending timer keeps no closed store in memory.</summary>
@@ -70,6 +71,8 @@ internal sealed class ShardScrubber : IStorageParticipant
         if (!goesOn)
         {
             _pass = null;
+            if (!_hasFailed)
+                _options.Damage.Unchecked = null;
             _scrub.CountPass();
             pause += HasNewDamage && PauseAfterDamage < _scrub.Interval ? PauseAfterDamage : _scrub.Interval;
         }
@@ -81,6 +84,7 @@ internal sealed class ShardScrubber : IStorageParticipant
     private IEnumerable<long> Pass(Parts parts)
     {
         Volatile.Write(ref _foundBefore, _options.Damage.Found);
+        _hasFailed = false;
         var files = parts.State.DataFiles.Current.Select(static file => file.Checked);
         foreach (var file in files.Concat(parts.Log.Segments.Select(static segment => segment.Checked)))
         {
@@ -178,7 +182,7 @@ internal sealed class ShardScrubber : IStorageParticipant
             if (error is null)
                 return;
             files.Delete(copy);
-            _options.Environment.Events.ScrubFailed(file.Path, error);
+            Failed(file.Path, error);
         }));
     }
 
@@ -221,8 +225,14 @@ internal sealed class ShardScrubber : IStorageParticipant
         catch (Exception error) when (error is StorageException or OutOfMemoryException)
         {
             if (_parts is not null)
-                _options.Environment.Events.ScrubFailed(path, error);
+                Failed(path, error);
         }
+    }
+
+    private void Failed(string path, Exception error)
+    {
+        (_hasFailed, _options.Damage.Unchecked) = (true, $"{path}: {error.Message}");
+        _options.Environment.Events.ScrubFailed(path, error);
     }
 
     /// <summary>Only the newest counts, because a lane's timer cannot be cancelled.</summary>

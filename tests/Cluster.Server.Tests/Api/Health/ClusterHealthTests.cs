@@ -144,7 +144,8 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     /// <summary>Raft's own condition: some voter that can write exchanges messages with a majority that can.</summary>
     private static bool Commits(ClusterHealth health, ShardFacts shard, ReplicaFacts[] voters, NodeFacts[] stopped)
     {
-        var able = voters.Where(voter => voter.Condition is Current or Damaged).Select(voter => voter.Node).Except(stopped).ToList();
+        var able = voters.Where(voter => voter.Condition is Current or Damaged or Rebuilding).Select(voter => voter.Node)
+            .Except(stopped).ToList();
         return able.Select(leader => able.FindAll(other => !leader.Unheard.Contains(other.Id) && !other.Unheard.Contains(leader.Id)))
             .Any(copies => 2 * copies.Count > voters.Length && (shard.IsMeta || health.Policy switch
             {
@@ -153,6 +154,19 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
                 (CommitPolicy.Regions, var regions) => copies.DistinctBy(node => node.Region).Count() >= regions,
                 _ => true,
             }));
+    }
+
+    [Fact]
+    public void While_a_node_rebuilds_its_databases_only_that_node_may_stop()
+    {
+        NodeFacts[] nodes = [.. Ids[..3].Select((id, i) => new NodeFacts(id, $"n{i}", NodeDuty.Serving, IsReached: true, []))];
+        ReplicaFacts[] replicas = [.. nodes.Select((node, i) => new ReplicaFacts(node, Votes: true, i == 2 ? Rebuilding : Current))];
+        var health = new ClusterHealth(3, nodes, [ShardOf(ShardId.Meta), ShardOf(0)]);
+        Assert.Equal("n2 still rebuilds its SQLite databases or buckets", health.WhyNotStop(Ids[0]));
+        Assert.Equal(health.WhyNotStop(Ids[0]), health.WhyNotReplicated(Ids[1]));
+        Assert.Equal((null, 1), (health.WhyNotStop(Ids[2]), health.Spare));
+
+        ShardFacts ShardOf(int shard) => new(shard, 1, Ids[0], replicas, [.. Ids[..3]]);
     }
 
     private static IEnumerable<T[]> Subsets<T>(T[] all) =>

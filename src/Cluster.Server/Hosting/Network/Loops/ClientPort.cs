@@ -18,6 +18,7 @@ namespace Cluster.Server.Hosting.Network.Loops;
 internal sealed class ClientPort
 {
     private const int Backlog = 512;
+    private const string CannotAccept = "no client can be accepted";
 
     /// <summary>The pause after a failed accept. Without file descriptors the next one would fail at once.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
@@ -81,6 +82,7 @@ internal sealed class ClientPort
             try
             {
                 Admit(client = _listener.Accept());
+                if (hasFailed) _services.Failures.Note(CannotAccept, cause: null);
                 hasFailed = false;
             }
             catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException or OutOfMemoryException)
@@ -89,6 +91,7 @@ internal sealed class ClientPort
                 bool hasGone = e is SocketException error && (client is not null || error.SocketErrorCode == SocketError.ConnectionAborted);
                 if (hasGone || _isClosed) continue;
                 if (!hasFailed) _log.LogWarning("cannot accept a client: {Reason}", e.Message);
+                _services.Failures.Note(CannotAccept, e.Message);
                 hasFailed = true;
                 Thread.Sleep(RetryAfter);
             }

@@ -154,7 +154,7 @@ public sealed class EvictorTests : PartTestKit
         Evict(long.MaxValue / 2, "allkeys-lfu");
         other.Coldness = Node.Cell.Coldness;
 
-        Run("flushall");
+        Run(["del", .. Enumerable.Range(0, 100).Select(key => $"{key}")]);
         Fill(3000);
         Pass(seconds: 1);
         Evict(Shares.LiveBytes - 20_000, "allkeys-lfu");

@@ -13,7 +13,7 @@ internal static class SettingScopes
         slots.max-bytes slots.max-records slots.max-idle slots.unavailable-start feed-large-strings maxmemory maxmemory-policy
         archive.url archive.recipients archive.compress archive.rpo-target archive.segment-age archive.when-behind
         archive.max-behind-bytes archive.snapshot-interval archive.layered-snapshots archive.keep-for archive.keep-snapshots
-        archive.replaces archive.test-restore-interval archive.heartbeat-interval
+        archive.replaces archive.test-restore-interval archive.heartbeat-interval archive.check-interval archive.verify-interval
         buckets.retained-changes buckets.expiry-interval
         sqlite.databases sqlite.sync-interval sqlite.compaction-interval sqlite.transaction-retention sqlite.retention
         sqlite.limits.wait sqlite.limits.statement sqlite.limits.transaction sqlite.limits.idle-transaction sqlite.limits.idle-stream

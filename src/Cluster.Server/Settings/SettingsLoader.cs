@@ -13,6 +13,7 @@ using Cluster.Storage.Log;
 using Cluster.Storage.Platform;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Threading;
+using Cluster.Storage.Time;
 
 namespace Cluster.Node.Configuration;
 
@@ -141,7 +142,8 @@ public static class SettingsLoader
             ReadDatabases = readDatabases,
             BootstrapExpect = readDatabases is null ? expect : 0,
             CommitPolicy = CommitPolicyOf(reader),
-            Reads = reader.Choice("cluster.reads", ("quorum", ReadMode.Quorum), ("lease", ReadMode.Lease)),
+            Reads = reader.Choice("cluster.reads", ("quorum", ReadMode.Quorum), ("lease", ReadMode.Lease),
+                ("auto", BootClock.Instance is null ? ReadMode.Quorum : ReadMode.Lease)),
             ClockDriftPercent = reader.Integer("cluster.clock-drift-percent", 1, 50),
             MaxStaleness = reader.Duration("cluster.max-staleness", TimeSpan.Zero, TimeSpan.FromHours(1)),
             WriteTimeout = reader.Duration("cluster.write-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),

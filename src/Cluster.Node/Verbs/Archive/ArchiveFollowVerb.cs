@@ -88,7 +88,7 @@ internal static class ArchiveFollowVerb
                     Environment = StorageEnvironment.ForProcess(writers)
                 });
                 output.WriteLine($"{folder} is the first node of a new cluster, {cluster.Cluster}");
-                output.WriteLine($"start it with `cluster node --data {ShellWord.Of(folder)}`; nodes that join will replicate from it");
+                output.WriteLine(ArchiveRestoreVerb.NextStep(folder));
                 return ExitCode.Ok;
             }
             catch (StorageException e) when (e is not DataFolderInUseException)

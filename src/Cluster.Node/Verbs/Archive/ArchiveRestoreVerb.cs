@@ -65,7 +65,7 @@ internal static class ArchiveRestoreVerb
             HelpName = "HOST:PORT",
         };
         var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys." };
-        var database = SharedOptions.Database("With --into: the database of the keys (default 0).");
+        var database = SharedOptions.Database("With --into: the database of the keys. Default: all under a set of defaults, or 0.");
         var json = SharedOptions.Json();
         var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
             { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, database, json };
@@ -99,7 +99,7 @@ internal static class ArchiveRestoreVerb
                     parsed, request, "the keys written so far remain", cancellation, async (archive, token) => await KeyRestore.RunAsync(
                     archive, request, pattern, await AdminClient.FindClientPortAsync(address, "--into", token).ConfigureAwait(false),
                     parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output,
-                    parsed.InvocationConfiguration.Error, token, parsed.GetValue(database) ?? 0).ConfigureAwait(false));
+                    parsed.InvocationConfiguration.Error, token, parsed.GetValue(database)).ConfigureAwait(false));
             }
 
             if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys requires --into HOST:PORT");
@@ -152,8 +152,15 @@ internal static class ArchiveRestoreVerb
             $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in "
             + $"{took.TotalSeconds:F1} s"));
         text.WriteLine($"{folder} is the first node of a new cluster, {report.Cluster.Cluster}");
-        text.Write($"start it with `cluster node --data {ShellWord.Of(folder)}`; nodes that join will replicate from it");
+        text.Write(NextStep(folder));
         return text.ToString();
+    }
+
+    public static string NextStep(string folder)
+    {
+        bool hasSet = StoredTopology.In(folder) is { } topology && SharedDocument.SettingsOf(topology).AreKept;
+        return $"start it with `cluster {(hasSet ? "start" : "node")} --data {ShellWord.Of(folder)}`; "
+            + "nodes that join will replicate from it";
     }
 
     private static string Json(RestoreRequest request, RestoreReport report) => ApiJson.Indented(new

@@ -13,19 +13,16 @@ namespace Cluster.Node.Verbs.Archive;
 /// </summary>
 internal static class KeyRestore
 {
+    /// <param name="database">Null: all if the target has cluster.all-databases, and otherwise 0.</param>
     public static async Task<int> RunAsync(
         OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired,
-        bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation, int database = 0)
+        bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation, int? database = null)
     {
-        // Only a check: a restore may take hours before the first key.
-        (await OpenAsync(address, database, cancellation).ConfigureAwait(false)).Dispose();
-        var channels = new List<RespChannel>();
-        var writer = new KeyWriter(address, onlyMissing, database, node =>
-        {
-            bool needsScheme = node != address && address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal);
-            channels.Add(OpenAsync(needsScheme ? AdminClient.TlsScheme + node : node, database, cancellation).GetAwaiter().GetResult());
-            return new KeyConnection(channels[^1].Write, channels[^1].ReadLine);
-        });
+        // A restore may take hours before the first key, so the target is checked first.
+        bool takesAll;
+        using (var check = await OpenAsync(address, database ?? 0, cancellation).ConfigureAwait(false))
+            takesAll = database is null && check.Ask("CONFIG", "GET", "cluster.all-databases").Items is [_, { Text: "on" }];
+        var (written, existing) = (0L, 0L);
         bool isNew = scratch is not null && !Path.Exists(scratch);
         try
         {
@@ -38,34 +35,56 @@ internal static class KeyRestore
             var report = await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
             progress.Dispose();
             foreach (var lacking in report.Lacking) await errors.WriteLineAsync(RestorePlanText.Of(lacking)).ConfigureAwait(false);
-            foreach (var shard in report.Shards)
+            var shards = report.Shards.Where(shard => shard.Shard >= 0).ToList();
+            string FolderOf(RestoredShard shard) => Path.Combine(options.Folder, ShardFolders.NameOf(shard.Shard));
+            int[] present = database is { } named ? [named] : [.. shards.SelectMany(shard =>
+                RestoredKeys.DatabasesOf(options.Environment, FolderOf(shard), shard, report.Cluster.Cluster, cancellation)).Distinct()];
+            foreach (int number in present.Order())
             {
-                if (shard.Shard < 0) continue;
-                RestoredKeys.Read(
-                    options.Environment,
-                    Path.Combine(options.Folder, ShardFolders.NameOf(shard.Shard)),
-                    shard,
-                    report.Cluster.Cluster,
-                    key => GlobPattern.Matches(glob, key.Span),
-                    writer.Set,
-                    writer.SetCollection,
-                    cancellation,
-                    database);
-            }
+                if (!takesAll && number != (database ?? 0))
+                {
+                    await errors.WriteLineAsync($"database {number} is left out: --db {number} restores its keys").ConfigureAwait(false);
+                    continue;
+                }
 
+                var writer = Write(address, onlyMissing, number, to => shards.ForEach(shard => RestoredKeys.Read(
+                    options.Environment, FolderOf(shard), shard, report.Cluster.Cluster, key => GlobPattern.Matches(glob, key.Span),
+                    to.Set, to.SetCollection, cancellation, number)), cancellation);
+                (written, existing) = (written + writer.Written, existing + writer.Kept);
+            }
+        }
+        finally
+        {
+            if (isNew && Directory.Exists(scratch) && !Directory.EnumerateFileSystemEntries(scratch).Any()) Directory.Delete(scratch);
+        }
+
+        string kept = existing > 0 ? string.Create(CultureInfo.InvariantCulture, $"; {existing} exist and were left alone") : "";
+        await output.WriteLineAsync(
+            string.Create(CultureInfo.InvariantCulture,
+            $"{written} keys were written to {address} as they were at {request}{kept}")).ConfigureAwait(false);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>Returns the finished writer of one database.</summary>
+    private static KeyWriter Write(string address, bool onlyMissing, int database, Action<KeyWriter> fill, CancellationToken cancellation)
+    {
+        var channels = new List<RespChannel>();
+        var writer = new KeyWriter(address, onlyMissing, database, node =>
+        {
+            bool needsScheme = node != address && address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal);
+            channels.Add(OpenAsync(needsScheme ? AdminClient.TlsScheme + node : node, database, cancellation).GetAwaiter().GetResult());
+            return new KeyConnection(channels[^1].Write, channels[^1].ReadLine);
+        });
+        try
+        {
+            fill(writer);
             writer.Finish();
+            return writer;
         }
         finally
         {
             channels.ForEach(channel => channel.Dispose());
-            if (isNew && Directory.Exists(scratch) && !Directory.EnumerateFileSystemEntries(scratch).Any()) Directory.Delete(scratch);
         }
-
-        string kept = writer.Kept > 0 ? string.Create(CultureInfo.InvariantCulture, $"; {writer.Kept} exist and were left alone") : "";
-        await output.WriteLineAsync(
-            string.Create(CultureInfo.InvariantCulture,
-            $"{writer.Written} keys were written to {address} as they were at {request}{kept}")).ConfigureAwait(false);
-        return ExitCode.Ok;
     }
 
     private static async Task<RespChannel> OpenAsync(string address, int database, CancellationToken cancellation)

@@ -67,8 +67,9 @@ public class PlatformTests
     {
         const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration|AppDomain\."
             + @"|AppContext\.Set|GCSettings\.|SetCurrentDirectory|DefaultThreadCurrent|AWSConfigs|new StopSignals";
+        const string programs = @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs|TestKit/NodeProgram\.cs)";
         var embedded = Repository.Sources("src")
-            .Where(file => !Regex.IsMatch(file.Replace('\\', '/'), @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs)"));
+            .Where(file => !Regex.IsMatch(file.Replace('\\', '/'), programs));
         Assert.All(embedded, file => Assert.DoesNotMatch(processWide, File.ReadAllText(file)));
     }
 

@@ -153,7 +153,8 @@ public class ClusterCommandTests
     {
         await using var client = new RespClient(new FakeShards(2), Topology(Two), One, Routing.Forward);
         Assert.EndsWith("moving=0 leaderless=0 epoch=5", await client.CallAsync("CLUSTER", "PLACEMENT"));
-        Assert.Equal("-ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL", await client.CallAsync("CLUSTER", "DRAIN"));
+        Assert.Equal("-ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL, or CLUSTER DRAIN node FORCE",
+            await client.CallAsync("CLUSTER", "DRAIN"));
         Assert.Equal(
             "-ERR no node of the cluster has the name or id 'node-9': CLUSTER PLACEMENT lists them",
             await client.CallAsync("CLUSTER", "REPLACE", "node-9"));

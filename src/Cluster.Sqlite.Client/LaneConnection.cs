@@ -44,6 +44,16 @@ internal sealed class LaneConnection
 
     private sealed class BlockingStream(Socket socket, LaneConnection lane) : NetworkStream(socket, ownsSocket: true)
     {
+        private const int SenderMillisMax = 1000;
+
+        private Thread? _sender;
+
+        public override void Write(ReadOnlySpan<byte> buffer)
+        {
+            Volatile.Write(ref _sender, Thread.CurrentThread);
+            base.Write(buffer);
+        }
+
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             // The handler takes a read that ends at once for a connection that the node has closed.
@@ -54,16 +64,24 @@ internal sealed class LaneConnection
                 await OwnThreads.Enter();
             }
 
-            if (!buffer.IsEmpty) return Read(buffer.Span);
             Socket.Poll(-1, SelectMode.SelectRead);
-            return 0;
+            AwaitSender();
+            return buffer.IsEmpty ? 0 : Read(buffer.Span);
         }
 
         /// <summary>Only for the few bytes of a TLS handshake.</summary>
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            Write(buffer.Span);
+            base.Write(buffer.Span);
             return default;
+        }
+
+        /// <summary>If a read ahead ends while the sender is only beginning to await it, the rest goes to the pool's queue.</summary>
+        private void AwaitSender()
+        {
+            if (!OwnThreads.IsCurrent || Interlocked.Exchange(ref _sender, null) is not { } sender) return;
+            if (sender == Thread.CurrentThread) return;
+            SpinWait.SpinUntil(() => (sender.ThreadState & (ThreadState.WaitSleepJoin | ThreadState.Stopped)) != 0, SenderMillisMax);
         }
     }
 }

@@ -275,8 +275,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
                 : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");
         }
 
-        // I5. A writer of 0.3.0 knows no snapshots.
-        bool isUnheld = shared is { IsEnding: false } && !_snapshot.IsHeld && reply.IsResting is not null;
+        // I5. A writer of 0.3.0 knows no snapshots, and none begins with a setting that an interceptor sends.
+        bool isUnheld = shared is { IsEnding: false } && !_snapshot.IsHeld && reply.IsResting is not null
+            && !Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Setting);
         return isUnheld ? throw ClusterSqliteException.SnapshotLost() : results;
     }
 

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
@@ -8,6 +9,8 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     private IRelationalCommand? _spare;
 
     public ClusterSqliteConnection Client => (ClusterSqliteConnection)DbConnection;
+
+    public bool HasInterceptors => Dependencies.ConnectionLogger.Interceptors?.Aggregate<IDbCommandInterceptor>() is not null;
 
     public static ContextConnection Of(DbContext context) => (ContextConnection)context.GetService<IRelationalConnection>();
 

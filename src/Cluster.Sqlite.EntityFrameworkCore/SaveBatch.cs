@@ -57,6 +57,24 @@ internal sealed class SaveBatch(ModificationCommandBatchFactoryDependencies depe
 
     protected override bool IsValid() => _ends[^1].Sql + _ends[^1].Values <= BytesMax;
 
+    /// <summary>
+    /// Each row has a result of its own. After a conflict that an interceptor suppresses, EF Core would count the next row as read too,
+    /// and give all later rows the generated values of others.
+    /// </summary>
+    protected override int ConsumeResultSet(int startCommandIndex, RelationalDataReader reader)
+    {
+        base.ConsumeResultSet(startCommandIndex, reader);
+        return startCommandIndex;
+    }
+
+    /// <inheritdoc cref="ConsumeResultSet"/>
+    protected override async Task<int> ConsumeResultSetAsync(
+        int startCommandIndex, RelationalDataReader reader, CancellationToken cancellationToken)
+    {
+        await base.ConsumeResultSetAsync(startCommandIndex, reader, cancellationToken).ConfigureAwait(false);
+        return startCommandIndex;
+    }
+
     private static long SizeOf(IColumnModification column, object? value)
     {
         // What a converter makes of an object or a collection may have any size.

@@ -70,7 +70,9 @@ internal sealed class SplitQuery(RelationalQueryContext context, SplitPart[] par
             {
                 var parent = part.Parent == SplitPart.Root ? first : readers[part.Parent];
                 if (parent is not { DbDataReader.HasRows: true }) continue;
-                snapshot.IsEnding = i == parts.Length - 1;
+
+                // An interceptor may run a command of its own first, which must not release the snapshot.
+                snapshot.IsEnding = i == parts.Length - 1 && !Connection.HasInterceptors;
                 readers[i] = await ExecuteAsync(part.Resolver(context.Parameters), part.Columns).ConfigureAwait(false);
             }
         }

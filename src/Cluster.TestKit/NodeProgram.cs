@@ -31,6 +31,9 @@ internal static class NodeProgram
 
         void Configure(ClusterOptions options)
         {
+            // These presets would override the files.
+            (options.NodeName, options.DataDirectory) = (null, null);
+            (options.Port, options.HttpPort, options.RemotingPort) = (null, null, null);
             options.WaitUntilReady = false;
             foreach (string file in files) options.ConfigFiles.Add(file);
         }

@@ -41,6 +41,16 @@ public sealed class ChangeFeedTests : IDisposable
         Assert.True((await Assert.ThrowsAsync<ChangeFeedException>(() => waiting)).IsTransient);
     }
 
+    [Fact]
+    public async Task Under_the_set_of_defaults_a_feed_has_all_databases()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Defaults = "0.5");
+        var feed = node.Changes("audit");
+        await feed.CreateAsync();
+        await node.RepliesAsync("SELECT 3", "SET a 1");
+        Assert.Equal("a=1", TextOf(await TakeAsync(feed.ReadAsync(), 1)));
+    }
+
     [Fact, Trait("Tier", "2")]
     public async Task A_node_that_joins_later_has_the_limits_the_history_and_the_feed()
     {

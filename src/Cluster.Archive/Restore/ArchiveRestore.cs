@@ -111,6 +111,8 @@ public static class ArchiveRestore
         if (plan.PlainBytes > free && options.OnlyKeys is null)
             throw new RestoreFolderException(
                 $"{options.Folder} has {free >> 20} MiB free, but the restore needs about {plan.PlainBytes >> 20} MiB");
+        if (plan.PlainBytes > free)
+            options.Waiting?.Invoke($"{options.Folder} has {free >> 20} MiB free: if many keys match, give a larger folder with --to");
         return new RestoreMark
         {
             Root = options.Root,

@@ -221,7 +221,7 @@ public sealed class ArchiveCatalog
     private long? StoredAt(string name) =>
         (_listed.GetValueOrDefault(name)?.Modified - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>An unreadable object stays in view, however old it is, because it holds up a restore of the latest state.</summary>
+    /// <summary>An unreadable or changed object is in view, however old it is, because it holds up a restore of the latest state.</summary>
     private IEnumerable<string> SmallNames(ArchiveCatalog? known)
     {
         var names = _listed.Keys.Where(static name => ArchiveNames.KindOf(name) is not (ArchiveNameKind.Data or ArchiveNameKind.Unknown));
@@ -230,7 +230,9 @@ public sealed class ArchiveCatalog
         var starts = names.Where(static name => ArchiveNames.SnapshotsOf(name) is not null)
             .GroupBy(FolderOf, SideReader.LastOf).ToDictionary(static shard => shard.Key, static shard => shard.Max());
         return names.Where(name => !(SideReader.LastOf(name) < starts.GetValueOrDefault(FolderOf(name)))
-            || known?._small.GetValueOrDefault(name) is ArchiveException);
+            || known?._small.GetValueOrDefault(name) is ArchiveException || HasChanged(name));
+
+        bool HasChanged(string name) => known?._listed.GetValueOrDefault(name) is { } before && before != _listed[name];
 
         static string FolderOf(string name) => name[..(name.IndexOf('/') + 1)];
     }

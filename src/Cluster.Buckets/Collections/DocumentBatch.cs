@@ -11,20 +11,21 @@ public sealed class DocumentBatch
 {
     private readonly IBucketChannel _channel;
     private readonly List<CollectionWrite> _writes = [];
+    private readonly HashSet<object> _unnumbered = new(ReferenceEqualityComparer.Instance);
     private bool _hasEnded;
 
     internal DocumentBatch(IBucketChannel channel) => _channel = channel;
 
     /// <summary>A generated number is set by the commit, and any other id at once.</summary>
     public DocumentBatch Insert<T>(DocumentCollection<T> collection, T document) where T : class =>
-        Add(collection, () => collection.Handle.Insert([document]));
+        Add(collection, () => collection.Handle.Insert([Once(collection, document)]));
 
     /// <inheritdoc cref="DocumentCollection{T}.ReplaceAsync"/>
     public DocumentBatch Replace<T>(DocumentCollection<T> collection, T document, string? ifVersion = null) where T : class =>
         Add(collection, () => collection.Handle.Replace(document, ifVersion));
 
     public DocumentBatch Upsert<T>(DocumentCollection<T> collection, T document) where T : class =>
-        Add(collection, () => collection.Handle.Upsert(document));
+        Add(collection, () => collection.Handle.Upsert(Once(collection, document)));
 
     /// <param name="ifVersion">Fail with <see cref="BucketError.Conflict"/> unless the document still has this version.</param>
     public DocumentBatch Delete<T>(DocumentCollection<T> collection, object id, string? ifVersion = null) where T : class =>
@@ -57,6 +58,12 @@ public sealed class DocumentBatch
         _hasEnded = false;
         return this;
     }
+
+    /// <summary>An object gets its number only from the commit, so a second write of it would insert a second document.</summary>
+    private T Once<T>(DocumentCollection<T> collection, T document) where T : class =>
+        document is not null && collection.Handle.Form.Key?.IsUnset(document) == true && !_unnumbered.Add(document)
+            ? throw BucketException.Invalid($"the batch already inserts this {typeof(T).Name}; first give it an id from NextIdAsync")
+            : document!;
 
     private void CheckOpen()
     {

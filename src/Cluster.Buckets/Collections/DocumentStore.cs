@@ -21,6 +21,9 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// <summary>The type that has given its name to each collection.</summary>
     private readonly ConcurrentDictionary<string, Type> _namesakes = [];
 
+    /// <summary>The first class with which each collection was opened.</summary>
+    private readonly ConcurrentDictionary<string, Type> _classes = [];
+
     private DocumentStore(IBucketChannel channel) => _channel = channel;
 
     /// <summary>Opens or creates a file. Every write is on the disk when it returns.</summary>
@@ -78,7 +81,14 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
             throw BucketException.Invalid($"give the collection a name of {CollectionList.NameRule}, not '{name ?? type.Name}'");
         if (name is null && _namesakes.GetOrAdd(type.Name, type) is var first && first != type)
             throw BucketException.Invalid($"{first.FullName} and {type.FullName} would share a collection; give one of them a name");
+        var other = _classes.GetOrAdd(name ?? type.Name, type);
+        if (Lists(other, type) || Lists(type, other))
+            throw BucketException.Invalid($"{other.Name} and {type.Name} cannot share a collection; use only the base class");
         return new CollectionHandle(_channel, name ?? type.Name, form);
+
+        // A collection of the subclass would write no type, and load its siblings as its own.
+        static bool Lists(Type parent, Type child) =>
+            child.IsSubclassOf(parent) && ObjectForm.Contracts.Writing.GetTypeInfo(parent).PolymorphismOptions is not null;
     }
 
     private ValueTask<BucketStatus?> ReadStatusAsync(CancellationToken cancellation) => _channel

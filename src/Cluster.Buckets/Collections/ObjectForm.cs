@@ -22,6 +22,8 @@ internal sealed class ObjectForm
         if (!Map.IsModel) throw BucketException.Invalid($"a collection needs a class or record with members, not {type.Name}");
         if (Key is null && type.GetMember("Id", MemberTypes.Property, BindingFlags.Instance | BindingFlags.Public) is not [])
             throw BucketException.Invalid($"{type.Name}.Id is not stored; give it a setter, or mark another member with [Key]");
+        if (Key is { HasRival: true })
+            throw BucketException.Invalid($"{type.Name} marks several members as its id; use one id, and a unique index on those members");
         _keyName = Encoding.UTF8.GetBytes(Key?.Name ?? RawBson.IdName);
         _storedKey = Map.Root.Members.FirstOrDefault(member => member.IsKey);
         if (_storedKey?.Compared.IsTimeField == true)
@@ -81,6 +83,11 @@ internal sealed class ObjectForm
         ? BsonTypeMapper.MapToDotNetValue(id)
         : Checked(() => $"the id {id} does not load", () => Contracts.Load(Key.Type, Key.Property.CustomConverter, id)!);
 
+    /// <summary>Such an id would load, but no call would find it again, and an upsert would store a second document.</summary>
+    private bool IsOfOtherType(BsonType stored) => Key is { Property.CustomConverter: null } && (stored == BsonType.String
+        ? Key.Type == typeof(Guid) || Key.Type == typeof(ObjectId)
+        : Key.Type == typeof(string));
+
     private static void Append(ArrayBufferWriter<byte> target, RawValue value, ReadOnlySpan<byte> name)
     {
         target.Write([(byte)value.Type]);
@@ -96,6 +103,7 @@ internal sealed class ObjectForm
         foreach (var element in RawValue.Document(bson))
         {
             bool isId = element.Name.SequenceEqual("_id"u8);
+            if (isId && IsOfOtherType(element.Type)) throw new JsonException($"its id is stored as {element.Type}");
             if (isId && Key is not null) Append(target, element, _keyName);
             else if (!isId && !element.Name.SequenceEqual(_keyName)) Append(target, element, element.Name);
         }

@@ -159,7 +159,8 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
             && paths.Except(Differences(written, Serialize(value, declared))).FirstOrDefault() is { } path)
         {
             throw BucketException.Invalid(
-                $"{actual.Name}{path} would not come back as it is; give it a private setter, a JsonConverter or [JsonIgnore]");
+                $"{actual.Name}{path} would not come back as it is; give it a private setter, a JsonConverter or [JsonIgnore]"
+                + (mapping.IsExact ? ", and let no setter or constructor change it" : ""));
         }
     }
 

@@ -21,12 +21,15 @@ internal sealed class KeyMember(JsonPropertyInfo member)
     /// <summary>The highest number that the collection may generate for it; null if it is no int or long.</summary>
     public long? NumberMax => Type == typeof(int) ? int.MaxValue : Type == typeof(long) ? long.MaxValue : null;
 
+    /// <summary>Whether another member is marked too, as for a composite key.</summary>
+    public bool HasRival { get; private init; }
+
     public static KeyMember? Of(JsonTypeInfo type, Contracts contracts)
     {
         var stored = type.Properties.Where(member => !contracts.IsIgnored(member) && !MemberRules.IsComputed(member)).ToList();
         var found = stored.Find(member => member.Name == RawBson.IdName) ?? stored.Find(IsMarked) ?? Named(_ => "Id")
             ?? Named(own => $"{own.DeclaringType!.Name}Id");
-        return found is null ? null : new KeyMember(found);
+        return found is null ? null : new KeyMember(found) { HasRival = stored.Count(IsMarked) > 1 };
 
         JsonPropertyInfo? Named(Func<MemberInfo, string> name) => stored.FindLast(member =>
             member.AttributeProvider is MemberInfo own && own.Name.Equals(name(own), StringComparison.OrdinalIgnoreCase));

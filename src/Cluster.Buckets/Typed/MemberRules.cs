@@ -46,6 +46,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     {
         if (type.Kind != JsonTypeInfoKind.None && type.Type.IsGenericType && Stacks.Contains(type.Type.GetGenericTypeDefinition()))
             type.OnSerializing += _ => NeedsTrial = true;
+        if (mapping.IsExact) RefuseLosses(type);
         if (type.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(type.Type) is not null) return;
         var members = MembersOf(type.Type).ToList();
         bool hasHiddenState = members.Any(member => member is FieldInfo { IsPublic: false } field
@@ -65,6 +66,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
 
             Rename(type, member);
             KeepNumbersAsStrings(type, member);
+            isDoubtful |= mapping.IsExact && LoadsThroughCode(type, member);
             if (member.Set is not null || member.AssociatedParameter is not null)
             {
                 isDoubtful |= mapping.IsStrict && !_readable.CanRead(member);
@@ -92,6 +94,31 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     }
 
     public static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
+
+    /// <summary>Whether its load runs a setter or constructor that the application wrote, or adds to an initial value.</summary>
+    private static bool LoadsThroughCode(JsonTypeInfo type, JsonPropertyInfo member) =>
+        (member.AttributeProvider is PropertyInfo { SetMethod: { } setter } && !setter.IsDefined(typeof(CompilerGeneratedAttribute)))
+        || (member.AssociatedParameter is { IsMemberInitializer: false } && type.Type.GetMethod("PrintMembers", Own) is null) // no record
+        || (member.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+
+    /// <summary>The serializer writes no type for a subclass without a name, and only the elements of a list.</summary>
+    private static void RefuseLosses(JsonTypeInfo type)
+    {
+        foreach (var kind in type.PolymorphismOptions?.DerivedTypes ?? [])
+        {
+            if (kind.TypeDiscriminator is not null || kind.DerivedType == type.Type) continue;
+            string name = kind.DerivedType.Name;
+            throw BucketException.Invalid($"a {name} would load as a {type.Type.Name}; use [JsonDerivedType(typeof({name}), \"{name}\")]");
+        }
+
+        if (type.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)) return;
+        var lost = MembersOf(type.Type).OfType<PropertyInfo>().FirstOrDefault(own =>
+            own is { GetMethod.IsPublic: true, SetMethod: { } setter } && setter.IsDefined(typeof(CompilerGeneratedAttribute))
+            && own.DeclaringType!.Namespace?.Split('.')[0] != nameof(System) && !own.IsDefined(typeof(JsonIgnoreAttribute)));
+        if (lost is null) return;
+        type.OnSerializing += _ => throw BucketException.Invalid(
+            $"{type.Type.Name}.{lost.Name} would not be stored; keep the elements in a member, or mark it [JsonIgnore]");
+    }
 
     /// <summary>Every member that loads is stored, and may be missing. A computed one could go stale, so it is not stored.</summary>
     private void StoreOnlyData(JsonTypeInfo type, bool hasHiddenState)

@@ -256,9 +256,10 @@ public sealed class RestorableScenarios : IAsyncLifetime
         {
             lock (_writes) _writes.Add((DateTime.UtcNow, DateTime.MaxValue));
             await Poll.UntilAsync("a write is acknowledged", async () =>
-                await _cluster.Living.First().SendAsync("SET", $"k{number % Keys}", $"{number,1000}") is var reply && reply == "OK"
-                    ? null
-                    : reply);
+            {
+                using var client = _cluster.Living.First().Connect();
+                return await client.CallAsync("SET", $"k{number % Keys}", $"{number,1000}") is { IsOk: false } no ? no.Text : null;
+            });
             lock (_writes) _writes[number] = (_writes[number].Sent, DateTime.UtcNow);
         }
     }

@@ -72,6 +72,7 @@ internal sealed class ReadCases(Script script)
         script.Pass(2 * ReplicaSettings.PromiseMicros);
         TakeLease();
         CloseLinks();
+        _world.Network.HealLinks();
         WriteAtNewLeader();
         AskAndMeet(_old, OperationKind.Get);
     }

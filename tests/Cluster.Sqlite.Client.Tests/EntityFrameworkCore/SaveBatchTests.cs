@@ -59,7 +59,48 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Rows_after_a_suppressed_conflict_get_their_own_generated_values(bool isAsync)
+    {
+        using var db = new Words(new DbContextOptionsBuilder().UseClusterSqlite(_database).AddInterceptors(new Suppressor()));
+        db.Database.EnsureCreated();
+        Word[] words = [new(), new(), new(), new()];
+        db.AddRange(words);
+        db.SaveChanges();
+        db.Database.ExecuteSqlRaw("DELETE FROM Word WHERE Id = 1");
+        foreach (var word in words) word.Text = new('x', word.Id);
+        _ = isAsync ? await db.SaveChangesAsync() : db.SaveChanges();
+        Assert.Equal([0, 2, 3, 4], words.Select(word => word.Length));
+    }
+
     public void Dispose() => _relay.Dispose();
 
     private sealed class Watcher : DbCommandInterceptor;
+
+    private sealed class Suppressor : SaveChangesInterceptor
+    {
+        public override InterceptionResult ThrowingConcurrencyException(
+            ConcurrencyExceptionEventData eventData, InterceptionResult result) => InterceptionResult.Suppress();
+
+        public override ValueTask<InterceptionResult> ThrowingConcurrencyExceptionAsync(
+            ConcurrencyExceptionEventData eventData, InterceptionResult result, CancellationToken cancellationToken = default) =>
+            new(InterceptionResult.Suppress());
+    }
+
+    private sealed class Words(DbContextOptionsBuilder options) : DbContext(options.Options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+            modelBuilder.Entity<Word>().Property(word => word.Length).HasComputedColumnSql("length(Text)");
+    }
+
+    private sealed class Word
+    {
+        public int Id { get; set; }
+
+        public string Text { get; set; } = "";
+
+        public int Length { get; set; }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Data;
+using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using static Cluster.Sqlite.Client.Tests.Shop;
@@ -84,6 +85,19 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
         Assert.Equal(3, _relay.Pipelines - before);
     }
 
+    [Theory]
+    [InlineData("PRAGMA case_sensitive_like = 1", 0)]
+    [InlineData("INSERT INTO audit VALUES(1)", 3)]
+    public void An_interceptor_may_run_commands_of_its_own_between_its_statements(string sql, int audited)
+    {
+        using var plain = Open(Remote);
+        plain.Database.ExecuteSqlRaw("CREATE TABLE audit(v)");
+        using var db = new Shop(new DbContextOptionsBuilder()
+            .UseClusterSqlite(_database + Remote + ";Default Timeout=3").AddInterceptors(new Prelude(sql)));
+        Assert.Equal("2:1,1 1:1,1", Describe([.. db.Newest(2)]));
+        Assert.Equal(audited, plain.Database.SqlQueryRaw<int>("SELECT v AS Value FROM audit").Count());
+    }
+
     public void Dispose() => _relay.Dispose();
 
     private static string Describe(IEnumerable<Order> orders) =>
@@ -108,5 +122,16 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
         using var other = At(_database + ";Pooling=false");
         other.Add(new Order { Lines = [new() { Notes = [new()] }, new() { Notes = [new()] }] });
         other.SaveChanges();
+    }
+
+    private sealed class Prelude(string sql) : DbCommandInterceptor
+    {
+        public override InterceptionResult<DbDataReader> ReaderExecuting(
+            DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result)
+        {
+            using var own = new ClusterSqliteCommand(sql, (ClusterSqliteConnection?)command.Connection);
+            own.ExecuteNonQuery();
+            return result;
+        }
     }
 }

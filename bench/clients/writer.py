@@ -4,9 +4,12 @@ import select
 import sys
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
-sentinel = redis.Sentinel([(host, 26379) for host in sys.argv[1:]], sentinel_kwargs={"socket_timeout": 1})
-master = sentinel.master_for("mymaster", socket_timeout=2)
+once = Retry(NoBackoff(), 0)
+sentinel = redis.Sentinel([(host, 26379) for host in sys.argv[1:]], sentinel_kwargs={"socket_timeout": 1, "retry": once})
+master = sentinel.master_for("mymaster", socket_timeout=2, retry=once)
 acknowledged: set[int] = set()
 for number in itertools.count(1):
     try:

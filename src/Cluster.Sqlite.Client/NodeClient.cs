@@ -19,6 +19,9 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private const string ClusterCertificateName = "cluster.internal";
     private const int MemoryBytesMax = 32 << 20;
 
+    /// <summary>Of the reasons why a node does not serve, those for which a request there will not end.</summary>
+    private static readonly string[] Hopeless = ["no leader and no majority", "disk has not finished a write"];
+
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
@@ -143,17 +146,32 @@ internal sealed class NodeClient(ConnectionSettings settings)
         return policy.CustomTrustStore.Count > 0 ? options : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
     }
 
-    /// <summary>Tells a slow statement from a node that is paused or has lost power, which closes no connection.</summary>
+    /// <summary>Tells a slow statement from a node that is paused, has lost power or is cut off, which closes no connection.</summary>
     private async Task WatchAsync(Uri node, PeriodicTimer watch, CancellationTokenSource silence)
     {
         while (await watch.WaitForNextTickAsync().ConfigureAwait(false))
         {
             using var limit = new CancellationTokenSource(SilenceMax);
-            Task probe = Shared.GetByteArrayAsync(new Uri(node, "health/live"), limit.Token);
-            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var probe = IsLeftBehindAsync(node, limit.Token);
+            await ((Task)probe).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             // A refusal does not count: a node that is stopping still answers the requests that it has.
-            if (probe.IsCanceled) await silence.CancelAsync().ConfigureAwait(false);
+            bool isLost = probe.IsCanceled || probe is { IsCompletedSuccessfully: true, Result: true };
+            if (isLost) await silence.CancelAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Whether the node is stuck while another one serves. It is cancelled only if that node does not answer.</summary>
+    private async Task<bool> IsLeftBehindAsync(Uri node, CancellationToken limit)
+    {
+        const string Probe = "health/serving";
+        using var reply = await Shared.GetAsync(new Uri(node, Probe), limit).ConfigureAwait(false);
+        string reason = await reply.Content.ReadAsStringAsync(limit).ConfigureAwait(false);
+        if (!Array.Exists(Hopeless, words => reason.Contains(words, StringComparison.Ordinal))) return false;
+        using var brief = new CancellationTokenSource(WatchInterval);
+        var probes = settings.Nodes.Where(other => other != node).Select(other => new Uri(other, Probe));
+        Task[] others = [.. probes.Select(probe => Shared.GetByteArrayAsync(probe, brief.Token))];
+        await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Array.Exists(others, other => other.IsCompletedSuccessfully);
     }
 
     private void Leave(Uri node)

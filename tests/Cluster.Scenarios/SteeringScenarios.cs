@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Scenarios.Harness;
+using Cluster.Sqlite.Client;
 using Cluster.TestKit;
 using StackExchange.Redis;
 using Xunit;
 
 namespace Cluster.Scenarios;
 
-/// <summary>What StackExchange.Redis makes of three nodes with the set of defaults.</summary>
+/// <summary>What client libraries make of three nodes with the set of defaults.</summary>
 [Trait("Tier", "2")]
 public sealed class SteeringScenarios
 {
@@ -26,20 +27,22 @@ public sealed class SteeringScenarios
         await using var single = await ConnectAsync([nodes[0]], $"protocol={protocol}");
         await HasPrimaryAsync(all, nodes[1]);
         var events = new ConcurrentQueue<string>();
-        (await all.GetSubscriber().SubscribeAsync(RedisChannel.KeyEvent(KeyNotificationType.Set, 0)))
+        (await all.GetSubscriber().SubscribeAsync(RedisChannel.KeyEvent(KeyNotificationType.Set)))
             .OnMessage(message => events.Enqueue(message.Message!));
 
         await direct.AnswerAsync("CLUSTER", "TRANSFER", "0", nodes[2].Name);
-        await HasPrimaryAsync(all, nodes[2]);
-        await GetsEachEventOnceAsync("moved");
+        await GetsEachEventOnceAsync("moved", nodes[2]);
         await nodes[2].KillAsync();
-        await HasPrimaryAsync(all, await cluster.LeaderAsync());
-        await GetsEachEventOnceAsync("killed");
+        await GetsEachEventOnceAsync("killed", await cluster.LeaderAsync());
         Assert.True(await single.GetDatabase().StringSetAsync("single", 1));
 
-        async Task GetsEachEventOnceAsync(string key)
+        async Task GetsEachEventOnceAsync(string key, TestNode leader)
         {
-            await Poll.UntilAsync("the client is subscribed at one node", async () =>
+            await HasPrimaryAsync(all, leader);
+            using var there = Connect(leader);
+            await Poll.UntilAsync("the client is subscribed at the leader", async () =>
+                (await there.AnswerAsync("CLIENT", "LIST")).Text is var clients && clients.Contains(" psub=1 ") ? null : clients);
+            await Poll.UntilAsync("it is subscribed nowhere else", async () =>
                 (await direct.AnswerAsync("PUBLISH", "__keyevent@0__:set", "probe")).Text is not "1" and var count ? count : null);
             await all.GetDatabase().StringSetAsync(key, 1);
             await all.GetDatabase().StringSetAsync(key + ":end", 1);
@@ -72,6 +75,23 @@ public sealed class SteeringScenarios
 
         leader.Heal();
         await Poll.UntilAsync("the node is back", async () => (await late.CallAsync("PING")).Text is not "PONG" and var no ? no : null);
+    }
+
+    [Fact]
+    public async Task The_SQL_provider_leaves_a_writer_that_is_cut_off_although_its_command_has_no_timeout()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        var nodes = cluster.Nodes.OrderBy(node => node != leader).Select(node => node.HttpAddress.Authority);
+        await using var db = new ClusterSqliteConnection($"Nodes={string.Join(',', nodes)};Database=shop;Create=true;Default Timeout=0");
+        await db.OpenAsync();
+        await using var command = db.CreateCommand();
+        command.CommandText = "CREATE TABLE IF NOT EXISTS t(x); INSERT INTO t VALUES(1)";
+        await command.ExecuteNonQueryAsync();
+
+        leader.CutOff();
+        await Poll.UntilAsync("a write succeeds", async () =>
+            (await Record.ExceptionAsync(() => command.ExecuteNonQueryAsync().WaitAsync(Poll.Patience)))?.Message);
     }
 
     private static RespClient Connect(TestNode node) => RespClient.Connect(IPEndPoint.Parse(node.Endpoint).Port);

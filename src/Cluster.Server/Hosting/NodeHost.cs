@@ -199,6 +199,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_settings.SteersClients)
             (_resp.Withdrawal, _resp.Roles) = (new(_resp, () => _health.Shards is { IsCutOff: true }), new(_resp));
         if (_settings.DiskCheckInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(_storage.Folder, _settings.DiskCheckInterval);
+        _health.DiskProblem = () => _topology.Current.Primary is { } leader && leader.Id != _resp.NodeId ? _diskProbe?.Problem : null;
         if (_settings.Authority is { IssuesOwn: true }) _issuer = new CertificateIssuer(_settings, _log, TimeProvider.System);
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
         var machine = Monitored(new MachineMonitor(_storage, _memory, _clocks, _certificate, _topology)

@@ -117,6 +117,7 @@ public sealed class AlarmScenarios : IDisposable
         cluster.Disk.Freeze();
         await nodes[0].AlarmAsync("disk-unfit", $"Check the disk of {cluster.OnDisk.Folder} on node-3");
         await Poll.UntilAsync("others lead", async () => (await nodes[0].TopologyAsync()).NotLedBy(["node-1", "node-2"]), Poll.Seldom);
+        await nodes[2].ProbeAsync("serving", status: 503);
         cluster.Disk.Thaw();
         await nodes[0].IsHealthyAsync();
     }

@@ -120,7 +120,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         if (Shards is []) return "starting";
         int voters = Voters.Count();
         if (2 * Voters.Count(one => one.IsReached) <= voters && Serving.All(shard => shard.Leader is null))
-            return "this node reaches no leader and no majority of the nodes";
+            return "this node reaches no leader and no majority of the nodes"; // The ADO.NET provider looks for these words.
 
         // Under overload every node has a replica that lags. Without a leader there is nothing to catch up with.
         bool areMostCurrent = 2 * Voters.Count(one => one.IsReached && !BehindOn(one.Id).Any()) > voters;

@@ -35,6 +35,9 @@ public sealed class NodeHealth
     /// <summary>What the node itself waits for, apart from its shards.</summary>
     internal string? Pending => _notReadyBecause ?? Hold();
 
+    /// <summary>Null unless the disk hangs or fails, and another node leads. So one node serves even if all disks do.</summary>
+    internal Func<string?> DiskProblem { get; set; } = static () => null;
+
     /// <inheritdoc cref="ClusterHealth.WhyNotServing"/>
     internal string? NotServingBecause
     {
@@ -43,7 +46,7 @@ public sealed class NodeHealth
             if (_notReadyBecause is not null || Survey is not { } survey) return Pending;
             var verdict = survey.Take();
             if (verdict.Shards is not [] && !verdict.AwaitedOn(survey.Self).Any()) _hasCaughtUp = true;
-            return verdict.WhyNotServing(survey.Self, _hasCaughtUp) ?? Hold();
+            return verdict.WhyNotServing(survey.Self, _hasCaughtUp) ?? Hold() ?? DiskProblem();
         }
     }
 

@@ -14,6 +14,9 @@ internal sealed class ClientRoles(RespServices services)
     /// <summary>The library ignores a notice while it acts on another, so a notice is repeated.</summary>
     private const int NoticeTicks = 2, NoticesMax = 3;
 
+    /// <summary>The library moves its subscriptions within moments.</summary>
+    private const int DoubtTicks = 40, MoveTicks = 2;
+
     /// <summary>The library sends something every minute. Only a proxy keeps a dead connection open for that long.</summary>
     private const int SilentSecondsMax = 90;
 
@@ -71,7 +74,9 @@ internal sealed class ClientRoles(RespServices services)
         lock (_lock)
         {
             if (!_clients.TryGetValue(session.Id, out var client)) return false;
-            (client.WasTold, client.WasToldReplica, client.TicksOutdated) = (true, IsReplicaFor(client), 0);
+            bool isReplica = IsReplicaFor(client);
+            client.TicksOfDoubt = !isReplica ? 0 : client.IsPrimary ? DoubtTicks : client.TicksOfDoubt;
+            (client.WasTold, client.WasToldReplica, client.TicksOutdated) = (true, isReplica, 0);
             client.Announce(isPresent: true);
             return client.WasToldReplica;
         }
@@ -80,12 +85,14 @@ internal sealed class ClientRoles(RespServices services)
     public void Tick()
     {
         List<(ClientSession Session, bool Closes)>? outdated = null;
+        List<ClientSession>? demoted = null;
         lock (_lock)
         {
             foreach (var client in _clients.Values)
             {
                 var connection = client.Session.Connection!;
                 client.Announce(isPresent: !connection.HasEnded && connection.Usage().IdleSeconds < SilentSecondsMax);
+                if (client.TicksOfDoubt > 0 && --client.TicksOfDoubt < DoubtTicks - MoveTicks) (demoted ??= []).Add(client.Session);
                 if (connection.HasEnded) _clients.Remove(client.Session.Id);
                 else if (!client.WasTold || IsReplicaFor(client) == client.WasToldReplica) client.TicksOutdated = 0;
                 else if (Math.DivRem(client.TicksOutdated++, NoticeTicks) is (var notices, 0))
@@ -98,6 +105,7 @@ internal sealed class ClientRoles(RespServices services)
         }
 
         if (outdated is not null) Notify(outdated);
+        if (demoted is not null) EndDoubleEvents(demoted);
     }
 
     /// <summary>For a node that stops, after it has handed over its shards: waits briefly until the clients have moved too.</summary>
@@ -123,23 +131,32 @@ internal sealed class ClientRoles(RespServices services)
         return client.HasPrimaryAt(leader.Id) || (client.WasToldReplica && client.IsConnectedTo(leader.Id));
     }
 
-    /// <summary>With RESP2 the notice goes to the connection for subscriptions, which has the same name and host.</summary>
     private void Notify(List<(ClientSession Session, bool Closes)> outdated)
     {
-        HashSet<(string Name, string Host)> siblings = [];
-        foreach (var (session, closes) in outdated)
-        {
-            if (closes) session.Connection!.Close();
-            else if (session.Protocol == 3) PushNotice(session);
-            else siblings.Add(OriginOf(session));
-        }
+        foreach (var (session, _) in outdated.Where(client => client.Closes)) session.Connection!.Close();
+        foreach (var session in ListenersOf([.. outdated.Where(client => !client.Closes).Select(client => client.Session)]))
+            PushNotice(session);
+    }
 
-        if (siblings.Count == 0) return;
-        foreach (var session in services.Clients.All)
-        {
-            bool listens = session is { Protocol: 2, Connection.IsSubscribed: true } && ClientLibraries.IsStackExchange(session);
-            if (listens && siblings.Contains(OriginOf(session))) PushNotice(session);
-        }
+    /// <summary>The library may subscribe to key events at the leader and forget to unsubscribe here. A new connection has none.</summary>
+    private void EndDoubleEvents(List<ClientSession> demoted)
+    {
+        if (OtherLeader() is not { } leader) return;
+        var doubled = services.Backend!.Router.Broker.SubscribersAlsoAt(leader.Id, "__key"u8);
+        if (doubled.Count == 0) return;
+        foreach (var session in ListenersOf(demoted))
+            if (session.Connection is { OwesReply: false, Subscriber: { } subscriber } connection && doubled.Contains(subscriber))
+                connection.Close();
+    }
+
+    /// <summary>With RESP2 the library has another connection for subscriptions, which has the same name and host.</summary>
+    private IEnumerable<ClientSession> ListenersOf(List<ClientSession> clients)
+    {
+        var origins = clients.Where(session => session.Protocol == 2).Select(OriginOf).ToHashSet();
+        var siblings = origins.Count == 0 ? [] : services.Clients.All.Where(session =>
+            session is { Protocol: 2, Connection.IsSubscribed: true } && ClientLibraries.IsStackExchange(session)
+            && origins.Contains(OriginOf(session)));
+        return clients.Where(session => session.Protocol == 3).Concat(siblings);
     }
 
     private static (string Name, string Host) OriginOf(ClientSession session) => (session.Name, ClusterCommands.Split(session.Remote).Host);

@@ -16,7 +16,7 @@ public sealed class SteeringScenarios
 
     [Theory]
     [InlineData("resp2")]
-    [InlineData("resp3")]
+    [InlineData("resp3,keepAlive=2,configCheckSeconds=2")]
     public async Task A_client_has_the_leader_as_its_one_primary_and_gets_each_event_once_after_a_transfer_and_a_kill(string protocol)
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);

@@ -14,8 +14,8 @@ internal sealed class ClientRoles(RespServices services)
     /// <summary>The library ignores a notice while it acts on another, so a notice is repeated.</summary>
     private const int NoticeTicks = 2, NoticesMax = 3;
 
-    /// <summary>The library moves its subscriptions within moments.</summary>
-    private const int DoubtTicks = 40, MoveTicks = 2;
+    /// <summary>The search for doubled subscriptions reads all topics.</summary>
+    private const int SearchTicks = 4;
 
     /// <summary>The library sends something every minute. Only a proxy keeps a dead connection open for that long.</summary>
     private const int SilentSecondsMax = 90;
@@ -31,6 +31,8 @@ internal sealed class ClientRoles(RespServices services)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<long, SteeredClient> _clients = [];
+    private long _lastClientOfPrimary;
+    private long _ticks;
 
     /// <summary>The library's handshake ends with an ECHO of the id that all connections of one multiplexer share.</summary>
     private static ReadOnlySpan<byte> EchoOfId => "*2\r\n$4\r\nECHO\r\n$16\r\n"u8;
@@ -75,7 +77,8 @@ internal sealed class ClientRoles(RespServices services)
         {
             if (!_clients.TryGetValue(session.Id, out var client)) return false;
             bool isReplica = IsReplicaFor(client);
-            client.TicksOfDoubt = !isReplica ? 0 : client.IsPrimary ? DoubtTicks : client.TicksOfDoubt;
+            if (isReplica && client.IsPrimary) Volatile.Write(ref _lastClientOfPrimary, services.LastClientId);
+            client.HasLeftThisPrimary = isReplica && (client.IsPrimary || client.HasLeftThisPrimary);
             (client.WasTold, client.WasToldReplica, client.TicksOutdated) = (true, isReplica, 0);
             client.Announce(isPresent: true);
             return client.WasToldReplica;
@@ -86,13 +89,14 @@ internal sealed class ClientRoles(RespServices services)
     {
         List<(ClientSession Session, bool Closes)>? outdated = null;
         List<ClientSession>? demoted = null;
+        bool searches = ++_ticks % SearchTicks == 0 && services.Backend?.Router.Broker.Notifications.Bits is not (null or 0);
         lock (_lock)
         {
             foreach (var client in _clients.Values)
             {
                 var connection = client.Session.Connection!;
                 client.Announce(isPresent: !connection.HasEnded && connection.Usage().IdleSeconds < SilentSecondsMax);
-                if (client.TicksOfDoubt > 0 && --client.TicksOfDoubt < DoubtTicks - MoveTicks) (demoted ??= []).Add(client.Session);
+                if (searches && client.HasLeftThisPrimary) (demoted ??= []).Add(client.Session);
                 if (connection.HasEnded) _clients.Remove(client.Session.Id);
                 else if (!client.WasTold || IsReplicaFor(client) == client.WasToldReplica) client.TicksOutdated = 0;
                 else if (Math.DivRem(client.TicksOutdated++, NoticeTicks) is (var notices, 0))
@@ -144,7 +148,7 @@ internal sealed class ClientRoles(RespServices services)
         if (OtherLeader() is not { } leader) return;
         var doubled = services.Backend!.Router.Broker.SubscribersAlsoAt(leader.Id, "__key"u8);
         if (doubled.Count == 0) return;
-        foreach (var session in ListenersOf(demoted))
+        foreach (var session in ListenersOf(demoted).Where(session => session.Id <= Volatile.Read(ref _lastClientOfPrimary)))
             if (session.Connection is { OwesReply: false, Subscriber: { } subscriber } connection && doubled.Contains(subscriber))
                 connection.Close();
     }

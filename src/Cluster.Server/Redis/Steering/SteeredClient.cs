@@ -24,8 +24,8 @@ internal sealed class SteeredClient(ClientSession session, Broker broker, ReadOn
     /// <summary>For how many ticks it should have been told another role.</summary>
     public int TicksOutdated { get; set; }
 
-    /// <summary>For how many more ticks it may keep a subscription from the time when this node was its primary.</summary>
-    public int TicksOfDoubt { get; set; }
+    /// <summary>It may keep a subscription from the time when this node was its primary.</summary>
+    public bool HasLeftThisPrimary { get; set; }
 
     public bool IsConnectedTo(Guid node) => broker.HasSubscriberAt(node, TopicKind.Client, _connected);
 

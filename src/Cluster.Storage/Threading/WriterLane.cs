@@ -12,6 +12,7 @@ namespace Cluster.Storage.Threading;
 internal sealed class WriterLane : IStorageLane, IDisposable
 {
     private const int LuckMax = 8;
+    private const int YieldsPerPoll = 5;
 
     /// <summary>While polling does not pay off, it is retried once in this many rounds.</summary>
     private const int TryAgainRounds = 32;
@@ -106,12 +107,6 @@ internal sealed class WriterLane : IStorageLane, IDisposable
         var begun = Stopwatch.GetTimestamp();
         while (Stopwatch.GetTimestamp() - begun < _lookTicks)
         {
-            if (Volatile.Read(ref _hasWork))
-            {
-                _luck = Math.Min(_luck + 1, LuckMax);
-                return;
-            }
-
             var yieldedAt = Stopwatch.GetTimestamp();
             Thread.Yield();
             if (Stopwatch.GetTimestamp() - yieldedAt > PollTicks / 4)
@@ -120,9 +115,24 @@ internal sealed class WriterLane : IStorageLane, IDisposable
                 _luck = 0;
                 return;
             }
+
+            if (SpinForWork())
+            {
+                _luck = Math.Min(_luck + 1, LuckMax);
+                return;
+            }
         }
 
         _luck = Math.Max(_luck - 1, 0);
+    }
+
+    /// <summary>A yield is a system call, so the lane makes only a few in one poll.</summary>
+    private bool SpinForWork()
+    {
+        var until = Stopwatch.GetTimestamp() + PollTicks / YieldsPerPoll;
+        while (!Volatile.Read(ref _hasWork) && Stopwatch.GetTimestamp() < until)
+            Thread.SpinWait(1);
+        return Volatile.Read(ref _hasWork);
     }
 
     /// <summary>Waits for the next round. Returns false on shutdown.</summary>

@@ -14,16 +14,19 @@ namespace Cluster.Archive.Verify;
 internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPolicy retries, SpoiledFiles spoiled)
 {
     private ArchiveCatalog? _known;
-    private bool _hadProblem;
+    private bool _wasSound;
 
-    /// <summary>Lists the archive, and reads the small objects that are new. Older snapshots are looked at only after a problem.</summary>
+    /// <summary>
+    /// Lists the archive, and reads the small objects that are new. What precedes the newest snapshots is read only by the first check and
+    /// after a problem.
+    /// </summary>
     /// <param name="now">µs since 1970.</param>
     public async Task<Restorability> CheckAsync(long now, CancellationToken cancellation)
     {
-        var found = await JudgeAsync(now, newestOnly: !_hadProblem, cancellation).ConfigureAwait(false);
-        if (found.Problem is not null && !_hadProblem)
+        var found = await JudgeAsync(now, newestOnly: _wasSound, cancellation).ConfigureAwait(false);
+        if (found.Problem is not null && _wasSound)
             found = await JudgeAsync(now, newestOnly: false, cancellation).ConfigureAwait(false);
-        _hadProblem = found.Problem is not null;
+        _wasSound = found.Problem is null;
         return found;
     }
 

@@ -59,6 +59,33 @@ public sealed class ArchiveAuditTests
         }
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_damaged_side_object_before_the_newest_snapshot_is_a_problem_whenever_it_was_damaged(bool wasWatched)
+    {
+        var (random, store) = (new Random(1), new FreezingStore());
+        using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);
+        for (var round = 0; round < 3; round++)
+        {
+            archive.Random(random, 20);
+            archive.Tick();
+            archive.Upload(asTail: false);
+        }
+
+        await archive.LayerAsync(0);
+        archive.Finish();
+        var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new SpoiledFiles());
+        if (wasWatched)
+            Assert.Null((await audit.CheckAsync(0, default)).Problem);
+
+        var oldest = await store.ListAsync(RealArchive.Root.Path, default).Select(static item => item.Name)
+            .Where(static name => name.Contains("shard-0/0", StringComparison.Ordinal))
+            .Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side)
+            .MinAsync();
+        store.Apply(Change.Truncated, random, name => name == oldest);
+
+        Assert.NotNull((await audit.CheckAsync(0, default)).Problem);
+    }
+
     [Fact]
     public async Task A_check_downloads_no_content_and_no_side_object_twice()
     {

@@ -16,7 +16,7 @@ public sealed class SteeringScenarios
 
     [Theory]
     [InlineData("resp2")]
-    [InlineData("resp3,keepAlive=2,configCheckSeconds=2")]
+    [InlineData("resp3")]
     public async Task A_client_has_the_leader_as_its_one_primary_and_gets_each_event_once_after_a_transfer_and_a_kill(string protocol)
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);
@@ -48,6 +48,31 @@ public sealed class SteeringScenarios
             await all.GetDatabase().StringSetAsync(key + ":end", 1);
             await Poll.UntilAsync("the events arrive", () => events.Contains(key + ":end"));
             Assert.Single(events, key);
+        }
+    }
+
+    [Fact]
+    public async Task An_old_leader_repeats_its_notice_until_the_client_asks_for_its_role()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var old = await cluster.LeaderAsync();
+        var next = cluster.Nodes.First(node => node != old);
+        using RespClient atOld = Connect(old), atNext = Connect(next), listener = Connect(old), admin = Connect(old);
+        await listener.CallAsync("CLIENT", "SETINFO", "lib-name", "SE.Redis");
+        await listener.CallAsync("SUBSCRIBE", "__Booksleeve_MasterChanged");
+        await ShakeHandsAsync(atOld);
+        await admin.AnswerAsync("CLUSTER", "TRANSFER", "0", next.Name);
+        await ShakeHandsAsync(atNext);
+
+        var notices = await listener.ReceiveAsync(4);
+
+        Assert.All(notices, notice => Assert.Equal("__Booksleeve_MasterChanged", notice.Items![1].Text));
+
+        static async Task ShakeHandsAsync(RespClient client)
+        {
+            await client.SendAsync(
+                [["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["INFO", "replication"], ["ECHO", "0123456789abcdef"]]);
+            await client.ReceiveAsync(4);
         }
     }
 

@@ -11,8 +11,8 @@ internal sealed class ClientRoles(RespServices services)
 {
     private const int IdBytes = 16;
 
-    /// <summary>The library ignores a notice while it acts on another, so a notice is repeated.</summary>
-    private const int NoticeTicks = 2, NoticesMax = 3;
+    /// <summary>The library ignores a notice while it still asks its servers, so a notice is repeated: at first soon, then seldom.</summary>
+    private const int NoticeTicks = 2, QuickNotices = 3, SlowNoticeEvery = 10;
 
     /// <summary>The search for doubled subscriptions reads all topics.</summary>
     private const int SearchTicks = 4;
@@ -102,8 +102,9 @@ internal sealed class ClientRoles(RespServices services)
                 else if (Math.DivRem(client.TicksOutdated++, NoticeTicks) is (var notices, 0))
                 {
                     // A client without a primary can do nothing. It asks again when it connects.
-                    bool closes = notices >= NoticesMax && client.WasToldReplica;
-                    if (notices < NoticesMax || closes) (outdated ??= []).Add((client.Session, closes));
+                    bool closes = notices >= QuickNotices && client.WasToldReplica;
+                    if (notices < QuickNotices || notices % SlowNoticeEvery == 0 || closes)
+                        (outdated ??= []).Add((client.Session, closes));
                 }
             }
         }

@@ -19,9 +19,6 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private const string ClusterCertificateName = "cluster.internal";
     private const int MemoryBytesMax = 32 << 20;
 
-    /// <summary>Of the reasons why a node does not serve, those for which a request there will not end.</summary>
-    private static readonly string[] Hopeless = ["no leader and no majority", "disk has not finished a write"];
-
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
@@ -165,8 +162,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
     {
         const string Probe = "health/serving";
         using var reply = await Shared.GetAsync(new Uri(node, Probe), limit).ConfigureAwait(false);
-        string reason = await reply.Content.ReadAsStringAsync(limit).ConfigureAwait(false);
-        if (!Array.Exists(Hopeless, words => reason.Contains(words, StringComparison.Ordinal))) return false;
+        if (!reply.Headers.Contains("Cluster-Stuck")) return false;
         using var brief = new CancellationTokenSource(WatchInterval);
         var probes = settings.Nodes.Where(other => other != node).Select(other => new Uri(other, Probe));
         Task[] others = [.. probes.Select(probe => Shared.GetByteArrayAsync(probe, brief.Token))];

@@ -45,7 +45,7 @@ internal sealed class NodeApi(
             NotAllowedAsync,
             Probe("live", () => null),
             Probe("ready", () => health.NotReadyBecause),
-            Probe("serving", () => health.NotServingBecause),
+            new(Get, "/health/serving", ServingAsync, Right.Probe),
             Probe("replicated", () => health.NotReplicatedBecause),
             Probe("stoppable", () => health.NotStoppableBecause),
             Probe("readable", () => health.Pending ?? health.Shards?.ReadProblem(takesAnyAge: resp.MaxStaleness <= TimeSpan.Zero)),
@@ -141,9 +141,20 @@ internal sealed class NodeApi(
 
     private static Task NotAllowedAsync(HttpContext context) => context.ReplyAsync(Status405MethodNotAllowed, "method not allowed\n");
 
-    private static HttpRoute Probe(string state, Func<string?> problem) => new(Get, $"/health/{state}", context => problem() is { } cause
-        ? context.ReplyAsync(Status503ServiceUnavailable, $"not {state}: {cause}\n")
-        : context.ReplyAsync(Status200OK, $"{state}\n"), Right.Probe);
+    private static HttpRoute Probe(string state, Func<string?> problem) =>
+        new(Get, $"/health/{state}", context => ProbeAsync(context, state, problem()), Right.Probe);
+
+    private static Task ProbeAsync(HttpContext context, string state, string? problem) => problem is null
+        ? context.ReplyAsync(Status200OK, $"{state}\n")
+        : context.ReplyAsync(Status503ServiceUnavailable, $"not {state}: {problem}\n");
+
+    /// <summary>The ADO.NET provider gives up a request to a node that sends this header.</summary>
+    private Task ServingAsync(HttpContext context)
+    {
+        string? problem = health.NotServingBecause;
+        if (problem is not null && health.IsStuck) context.Response.Headers["Cluster-Stuck"] = "1";
+        return ProbeAsync(context, "serving", problem);
+    }
 
     private Task PortsAsync(HttpContext context) =>
         resp.Ports() is { } ports ? context.ReplyJsonAsync(ports) : context.FailAsync(Status503ServiceUnavailable, resp.Loading);

@@ -31,7 +31,7 @@ internal sealed class DiskProbe : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Null while the disk works. Any thread; it never blocks. The ADO.NET provider looks for the words about a hang.</summary>
+    /// <summary>Null while the disk works. Any thread; it never blocks.</summary>
     public string? Problem => Volatile.Read(ref _begunAt) is not 0 and var since && TimeProvider.System.GetElapsedTime(since) >= HungAfter
         ? $"the disk has not finished a write for over {HungAfter.TotalSeconds} s"
         : _failure;

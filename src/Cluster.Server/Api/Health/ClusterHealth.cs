@@ -113,17 +113,18 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         || (shard.Life == ShardLife.Serving && shard.Planned.Contains(node)
             && shard.On(node) is not ({ Votes: true } and ({ IsInService: true } or { IsFull: true }))));
 
+    public bool IsCutOff =>
+        Shards is not [] && 2 * Voters.Count(one => one.IsReached) <= Voters.Count() && Serving.All(shard => shard.Leader is null);
+
     /// <summary>Why clients should pass that node over; null if not. Only what sets it apart from most other nodes counts.</summary>
     /// <param name="hasCaughtUp">Nothing was awaited on it at some time since its start.</param>
     public string? WhyNotServing(Guid node, bool hasCaughtUp)
     {
         if (Shards is []) return "starting";
-        int voters = Voters.Count();
-        if (2 * Voters.Count(one => one.IsReached) <= voters && Serving.All(shard => shard.Leader is null))
-            return "this node reaches no leader and no majority of the nodes"; // The ADO.NET provider looks for these words.
+        if (IsCutOff) return "this node reaches no leader and no majority of the nodes";
 
         // Under overload every node has a replica that lags. Without a leader there is nothing to catch up with.
-        bool areMostCurrent = 2 * Voters.Count(one => one.IsReached && !BehindOn(one.Id).Any()) > voters;
+        bool areMostCurrent = 2 * Voters.Count(one => one.IsReached && !BehindOn(one.Id).Any()) > Voters.Count();
         var lagging = !hasCaughtUp || Find(node)?.IsReader == true ? AwaitedOn(node) : areMostCurrent ? BehindOn(node) : [];
         return Describe("the replica on this node is catching up", lagging.Where(shard => shard.Leader is not null));
     }

@@ -38,6 +38,9 @@ public sealed class NodeHealth
     /// <summary>Null unless the disk hangs or fails, and another node leads. So one node serves even if all disks do.</summary>
     internal Func<string?> DiskProblem { get; set; } = static () => null;
 
+    /// <summary>A request that waits here will not end, unlike one at a node that only lags or stops.</summary>
+    internal bool IsStuck => Verdict.IsCutOff || DiskProblem() is not null;
+
     /// <inheritdoc cref="ClusterHealth.WhyNotServing"/>
     internal string? NotServingBecause
     {

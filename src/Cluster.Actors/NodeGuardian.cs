@@ -82,6 +82,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
                 break;
             case NotDeleted failed:
                 _log.Error(failed.Cause, "shard {Shard} is gone, but its folder could not be deleted", failed.Shard);
+                _node.Failures.Note($"the folder of the retired shard {failed.Shard} stays until the next start", failed.Cause.Message);
                 break;
             case Status.Failure failure: OnOpenFailed(failure); break;
             case TransferAllLeaderships: OnTransferAllLeaderships(); break;

@@ -157,13 +157,16 @@ public sealed class SocketTransport : Transport
 
     private void Accept(Socket listener, Task<IAssociationEventListener> started)
     {
+        const string CannotAccept = "the port for other nodes accepts no connection";
+        var node = NodeExtension.Get(System);
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
                 started.Wait(_stopping.Token);
+                node.Context?.Failures.Note(CannotAccept, cause: null); // A failure that lasts is back at once.
                 var socket = listener.Accept();
-                NodeExtension.Get(System).WasDialled = true;
+                node.WasDialled = true;
                 AwaitScope.Run(_ => _ = WelcomeAsync(socket, (IPEndPoint)socket.RemoteEndPoint!, started.Result), null);
             }
             catch (Exception) when (_stopping.IsCancellationRequested)
@@ -173,6 +176,7 @@ public sealed class SocketTransport : Transport
             catch (Exception e) when (e is SocketException or OutOfMemoryException)
             {
                 if (_strangers.IsNew(e.Message)) _log.Warning("cannot accept a connection: {Cause}", e.Message);
+                node.Context?.Failures.Note(CannotAccept, e.Message);
                 Thread.Sleep(AcceptPause);
             }
         }

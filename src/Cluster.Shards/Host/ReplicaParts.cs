@@ -83,7 +83,7 @@ internal sealed class ReplicaParts
         Pages = new PageSweep(context, appender.RecentReplies);
         Fields = new FieldSweep(store, services.Hybrid, services.QueueOf(shard));
         Evictor = new Evictor(context, services.Directory, appender.Watched, Events, Throttle, services.Hybrid);
-        Repair = new ExpiryRepair(store, services.Hybrid, appender.Watched, services.Workers, mailbox, logger);
+        Repair = new ExpiryRepair(store, services.Hybrid, appender.Watched, services.Workers, mailbox, logger, context.Cell.LeaderFailures);
         Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
         TimeRecords = new TimeRecords(context, services.Hybrid, Parking);
 

@@ -1,6 +1,7 @@
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Status;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Time;
 
@@ -12,7 +13,8 @@ namespace Cluster.Shards.Upkeep.Expiry;
 /// a key is written only while it has the wrong expiry time.
 /// </summary>
 internal sealed class ExpiryRepair(
-    ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox, IShardLogger logger)
+    ShardStore store, HybridClock clock, WatchedKeys watched, IBlockingWorkers workers, IShardMailbox mailbox, IShardLogger logger,
+    LastingFailures failures)
 {
     private const long FailurePauseMicros = 60_000_000;
 
@@ -41,6 +43,7 @@ internal sealed class ExpiryRepair(
     {
         if (scan != _scan) return;
         _running = false;
+        failures.Note("expiry times from the future cannot be corrected", scan.Failure?.Message);
         if (scan.Failure is { } failure)
         {
             logger.Warning("expiry times from the future cannot be corrected now; the next attempt is in a minute: {Cause}",

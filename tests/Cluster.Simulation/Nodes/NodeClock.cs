@@ -47,8 +47,9 @@ internal sealed class NodeClock(EventLoop loop, SimulationRandom random) : TimeP
 
     private bool HasDriftedFar => Math.Abs(Drift) > 150_000;
 
+    /// <summary>The reading of a freeze stands for its end, because all work that has waited runs then.</summary>
     public long ToVirtualTime(long monotonic) =>
-        (long)((monotonic - _offset) / _rate) + _freezes.Sum(freeze => freeze.Reading < monotonic ? freeze.Micros : 0);
+        (long)((monotonic - _offset) / _rate) + _freezes.Sum(freeze => freeze.Reading <= monotonic ? freeze.Micros : 0);
 
     public void Freeze() => _frozenAt ??= loop.Now;
 

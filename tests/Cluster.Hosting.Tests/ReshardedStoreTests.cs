@@ -88,6 +88,7 @@ public sealed class ReshardedStoreTests : IAsyncLifetime, IDisposable
             {
                 (options.Settings["cluster.shards"], options.Settings["cluster.write-timeout"]) = ("2", "60s");
                 (options.Settings["cluster.buckets.expiry-interval"], options.Settings["cluster.sqlite.limits.wait"]) = ("1s", "60s");
+                options.Settings["cluster.election-timeout"] = "3s";
                 if (_nodes.Count > 0) options.SeedNodes.Add(_nodes[0].SeedAddress);
             }));
         }

@@ -10,8 +10,11 @@ namespace Cluster.Scenarios;
 [Trait("Tier", "3")]
 public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
 {
+    /// <summary>A cached value hides the damage of its file.</summary>
+    private const string SmallCache = "cluster.cache-size=1MiB";
+
     private static readonly string[] SmallFiles =
-        ["cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.scrub.interval=1s"];
+        ["cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.scrub.interval=1s", SmallCache];
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
 
@@ -96,13 +99,14 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Commands_that_meet_damage_on_the_leader_get_the_values_of_the_other_replicas()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.scrub.bytes-per-second=0");
+        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.scrub.bytes-per-second=0", SmallCache);
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         var leader = await cluster.LeaderOfMostAsync();
         await WriteAndDestroyAsync(leader);
 
         Assert.Equal(["1000000018", "ada@example.org", "script-value", "intact"], await AskAllAsync(leader));
+        Assert.NotEqual([0], await SumsAsync([leader], "cluster_storage_damage_found_total"));
     }
 
     [Fact]
@@ -226,16 +230,19 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
         return (await client.AnswerAsync(command)).Text;
     }
 
-    /// <summary>The other writes push each value out of memory, and into an extent of its own.</summary>
+    /// <summary>Other writes push each value out of the buffer and into an extent of its own. Reads push it out of the cache.</summary>
     private static async Task WriteAndDestroyAsync(Member node, bool isArchived = false)
     {
         (string Key, string Value)[] pairs = [("balance", "1000000017"), ("mail", "ada@example.org"), ("scripted", "script-value")];
+        string[] crowd = [.. Enumerable.Range(0, 80).Select(i => $"crowd:{i}")];
+        foreach (string key in crowd) await AskAsync(node, "SET", key, new string('c', 60_000));
         foreach (var (key, value) in pairs.Append(("other", "intact")))
         {
             await AskAsync(node, "SET", key, value);
             for (int i = 0; i < 20; i++) await AskAsync(node, "SET", $"{key}:{i}", new string('f', 300_000));
         }
 
+        foreach (string key in crowd) await AskAsync(node, "GET", key);
         if (isArchived) await ArchiveCommand.HasCaughtUpAsync(node);
         foreach (var (_, value) in pairs) Destroy(node, value);
     }

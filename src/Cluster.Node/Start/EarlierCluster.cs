@@ -42,15 +42,17 @@ internal static class EarlierCluster
 
     /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
     /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
-    public static async Task RefuseIfArchivedAsync(ArchiveTarget archive)
+    public static async Task RefuseIfArchivedAsync(ArchiveTarget? archive, bool mayJoin)
     {
+        if (archive is null) return;
         var store = await archive.OpenAsync(new RetryPolicy { Attempts = 2 }, CancellationToken.None).ConfigureAwait(false);
         await using (store.ConfigureAwait(false))
         {
             var roots = await ArchiveRoots.FindAsync(store, archive.Address.Prefix).ConfigureAwait(false);
             if (roots.Select(root => root.Cluster).Except(archive.Replaces).ToArray() is [var other, ..])
                 throw new NodeRefusedException(
-                    $"no cluster is founded, because {archive.Address.Text} has the archive of cluster {other}. {HowToJoin}. "
+                    $"no cluster is founded, because {archive.Address.Text} has the archive of cluster {other}. "
+                    + (mayJoin ? $"{HowToJoin}. " : "")
                     + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
         }
     }

@@ -24,7 +24,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, string?
     public async Task FoundAsync(ListenHost host, Dictionary<string, string> identity)
     {
         var authority = Authority();
-        if (ArchiveTarget.Read(given) is { } archive) await EarlierCluster.RefuseIfArchivedAsync(archive).ConfigureAwait(false);
+        await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: true).ConfigureAwait(false);
         await EarlierCluster.RefuseIfDialledAsync(host, given.Port("akka.remote.dot-netty.tcp.port")).ConfigureAwait(false);
         var first = new Dictionary<string, string>
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Node.Configuration;
 using Cluster.Node.Local;
 using Cluster.Node.Start;
 using Cluster.Server.Resources;
@@ -75,7 +76,7 @@ internal static class StartVerb
     }
 
     /// <summary>Each node gets its own values as a file too, so that `cluster start --data FOLDER` brings one back.</summary>
-    private static Task<int> RunSeveralAsync(StartRequest request, int count, InvocationConfiguration console)
+    private static async Task<int> RunSeveralAsync(StartRequest request, int count, InvocationConfiguration console)
     {
         if (request is not { Listen: null, Token: null, Authority: null })
             throw new NodeRefusedException($"--nodes runs on loopback: it goes with none of --listen, --join, {TokenSource.Variable} "
@@ -85,8 +86,14 @@ internal static class StartVerb
         string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
         if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
             throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
+        if (!plan.Nodes.Any(node => ShardFolders.AreIn(node.Folder)))
+        {
+            var given = SettingsLoader.Peek(SettingsLoader.LayersOf(request.Files, definitions, request.Data));
+            await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: false).ConfigureAwait(false);
+        }
+
         foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);
         var started = plan.Nodes.Select(node => node with { Arguments = [Name, .. node.Arguments[1..]] });
-        return LocalVerb.RunAsync(new LocalPlan([.. started]), console, StartGuide.ForLoopback);
+        return await LocalVerb.RunAsync(new LocalPlan([.. started]), console, StartGuide.ForLoopback).ConfigureAwait(false);
     }
 }

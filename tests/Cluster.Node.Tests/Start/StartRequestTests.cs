@@ -6,6 +6,8 @@ using Cluster.Node.Start;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
+using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Platform;
 using Cluster.TestSupport;
 using Xunit;
@@ -24,6 +26,19 @@ public sealed class StartRequestTests : IDisposable
     {
         var settings = (await PrepareAsync(listen: null)).Settings;
         Assert.Equal((DefaultSets.Newest, "127.0.0.1", false), (settings.Defaults, settings.Resp.Host, settings.Tls.AreGiven));
+    }
+
+    [Fact]
+    public async Task An_empty_folder_on_loopback_founds_no_cluster_beside_the_archive_of_an_earlier_one()
+    {
+        using var archive = new TemporaryFolder();
+        var root = Directory.CreateDirectory(Path.Combine(archive.Path, new ArchiveRoot("", Guid.NewGuid(), 0).Path));
+        await File.WriteAllTextAsync(Path.Combine(root.FullName, ArchiveNames.Info(1)), "");
+        var request = new StartRequest([], [$"cluster.archive.url={Definition.Quote(archive.Path)}"], _folder.Path, null, null, null);
+
+        var refusal = await Assert.ThrowsAsync<NodeRefusedException>(request.PrepareAsync);
+
+        Assert.Contains("use `cluster archive restore`", refusal.Message);
     }
 
     [Fact, Trait("Platform", "Linux")]

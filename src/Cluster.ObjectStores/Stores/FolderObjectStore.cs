@@ -217,6 +217,8 @@ public sealed class FolderObjectStore : IObjectStore
     private PutResult PutGuarded(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation) =>
         Guard("put", name, () =>
     {
+        if (!_files.FolderExists(Path.Combine(_root, TemporaryFolder)))
+            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "put", name, $"{_root} is gone or was replaced; is it mounted?");
         var temporary = Path.Combine(_root, TemporaryFolder, Guid.NewGuid().ToString("N"));
         try
         {

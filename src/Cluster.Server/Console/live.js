@@ -17,7 +17,7 @@ import { ask, poll } from './api.js';
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: { text: string, remedy: string }[],
  *   events: { time: string, kind: string, text: string }[], move?: Move, advice?: string[], meta?: Shard,
  *   epoch?: number, level?: number, backup?: Backup }} Overview
- * @typedef {Record<'restorableTo' | 'checkedAt' | 'verifiedAt' | 'testRestoredAt', string | null>} Backup
+ * @typedef {Record<'restorableTo' | 'checkedAt' | 'verifiedAt' | 'testRestoredAt', string | null> & { isOutdated?: boolean }} Backup
  * @typedef {{ at: number, samples: Sample[] }} Point
  */
 

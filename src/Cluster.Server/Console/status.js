@@ -49,7 +49,8 @@ export const moveProgress = ({ move }) => move && card('Resharding',
 export const backupCard = ({ backup }) => backup && card('Backup',
   backup.checkedAt ? `read back from the store at ${moment(backup.checkedAt)}` : 'not checked yet',
   facts([
-    ['Restorable to', backup.restorableTo ? moment(backup.restorableTo) : backup.checkedAt ? badge('no moment', 'bad') : '–'],
+    [backup.isOutdated ? 'Restorable before the store failed' : 'Restorable to',
+      backup.restorableTo ? moment(backup.restorableTo) : backup.checkedAt ? badge('no moment', 'bad') : '–'],
     ['Contents verified', backup.verifiedAt ? moment(backup.verifiedAt) : 'unverified'],
     ['Test restore', backup.testRestoredAt ? moment(backup.testRestoredAt) : 'none'],
   ]));

@@ -9,12 +9,15 @@ namespace Cluster.Server.Http.Documents;
 /// <param name="VerifiedAt">Null while the contents of a shard are unverified.</param>
 /// <param name="TestRestoredAt">The last test restore that has succeeded.</param>
 /// <param name="IsShort">The latest state cannot be restored.</param>
-internal sealed record BackupStatus(string? RestorableTo, string? CheckedAt, string? VerifiedAt, string? TestRestoredAt, bool IsShort)
+/// <param name="IsOutdated">The store has been failing since the check, so it may have lost what the check saw.</param>
+internal sealed record BackupStatus(
+    string? RestorableTo, string? CheckedAt, string? VerifiedAt, string? TestRestoredAt, bool IsShort, bool IsOutdated = false)
 {
     /// <summary>Null without an archive.</summary>
     public static BackupStatus? Of(ArchiveContext? archive) => archive is not { Report: var report } ? null : new(
         TextOf(report.Restorable?.Through), TextOf(report.Restorable?.CheckedAt), TextOf(archive.Contents.OldestOf(report.Shards)),
-        TextOf(archive.TestRestoredAt), report.IsInDoubt || report.Restorable?.Problem is not null);
+        TextOf(archive.TestRestoredAt), report.IsInDoubt || report.Restorable?.Problem is not null,
+        report is { IsAiling: true, Failures.Count: > 0 });
 
     /// <summary>
     /// The newest check counts, unless one has found the archive short: only a shard's leader knows of damage in its contents.
@@ -34,9 +37,13 @@ internal sealed record BackupStatus(string? RestorableTo, string? CheckedAt, str
 
     public override string ToString() =>
         (CheckedAt is null ? "not checked yet"
-            : $"{(RestorableTo is null ? "NOT RESTORABLE" : $"restorable to {RestorableTo}")} (checked {Seconds(CheckedAt)})")
+            : $"{Finding} (checked {Seconds(CheckedAt)})")
         + (VerifiedAt is null ? "; contents unverified" : $"; contents verified {Seconds(VerifiedAt)}")
         + (TestRestoredAt is null ? "; no test restore" : $"; test restore {Seconds(TestRestoredAt)}");
+
+    private string Finding => RestorableTo is null ? "NOT RESTORABLE"
+        : IsOutdated ? $"UNKNOWN while the store fails; it had everything up to {RestorableTo}"
+        : $"restorable to {RestorableTo}";
 
     private static string? TextOf(long? time) => time > 0 ? RestorePlanner.Moment(time.Value) : null;
 

@@ -313,6 +313,19 @@ public sealed class AlarmScenarios : IDisposable
         await Poll.UntilAsync("the log is freed", () => Directory.GetFiles(ShardOf(node), "wal-*.seg").Length < 10);
     }
 
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "settings")]
+    public async Task A_node_that_lacks_a_protection_of_the_others_is_given_it_and_restarted()
+    {
+        using var cluster = new ThreeNodes(OneShard);
+        cluster.All[2].OwnDefinitions.Add("cluster.fsync=os");
+        await cluster.StartAsync();
+        await cluster.All[0].AlarmAsync("settings", "Give node-3 cluster.fsync = always");
+        await cluster.All[2].StopAsync();
+        cluster.All[2].OwnDefinitions.Clear();
+        await cluster.All[2].StartAsync();
+        await cluster.All[0].IsHealthyAsync();
+    }
+
     [Fact, Trait("Tier", "3"), Trait(Alarms, "file failure")]
     public async Task A_file_that_would_fail_the_next_start_is_corrected_and_failing_work_is_repeated()
     {

@@ -30,7 +30,7 @@ internal static class ClusterAlarms
         string start = node.IsSuperseded
             ? "A new node has its address. As it is gone for good, "
             : $"Start {node.Name}, or check the network to it. If only its disk is lost, start it with an empty folder and the same name. "
-                + "`cluster start` then needs --join. If it is gone for good, ";
+                + "A command line with --listen then needs --join too. If it is gone for good, ";
         return start + (
             health.Needed.Any(HasLostMajority) ? "first see to the shards without a leader."
             : node.IsReader ? removal

@@ -69,6 +69,7 @@ internal sealed class ShardHost
         _proxy = new ShardProxy(services, local, _mailbox);
         _proxy.Sender.SetReplicas([.. local.Initial.Voters.Select(voter => voter.Node)]);
         _proxy.Sender.RunningCore = () => Core;
+        _proxy.Sender.IsWithdrawn = () => services.Directory.IsWithdrawn;
         _cell = services.Directory[local.Shard];
         _cell.Damage = local.Damage;
         _clock = new MonotonicClock(services.Time);

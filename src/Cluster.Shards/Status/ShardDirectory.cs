@@ -264,6 +264,9 @@ public sealed class ShardDirectory
     /// <summary>This node has begun to lead a shard, and its cell shows that. Raised on the shard's actor.</summary>
     internal event Action? LeadershipBegan;
 
+    /// <summary>This node is cut off, and sends its clients to other nodes.</summary>
+    internal bool IsWithdrawn { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _map.Shards.Length;
 

@@ -1,4 +1,5 @@
 using Cluster.Server.Redis.Commands;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Steering;
 
@@ -95,9 +96,10 @@ internal sealed class ClientRoles(RespServices services)
             foreach (var client in _clients.Values)
             {
                 var connection = client.Session.Connection!;
-                client.Announce(isPresent: !connection.HasEnded && connection.Usage().IdleSeconds < SilentSecondsMax);
+                bool hasEnded = connection.HasEnded;
+                client.Announce(isPresent: !hasEnded && connection.Usage().IdleSeconds < SilentSecondsMax);
                 if (searches && client.HasLeftThisPrimary) (demoted ??= []).Add(client.Session);
-                if (connection.HasEnded) _clients.Remove(client.Session.Id);
+                if (hasEnded) _clients.Remove(client.Session.Id);
                 else if (!client.WasTold || IsReplicaFor(client) == client.WasToldReplica) client.TicksOutdated = 0;
                 else if (Math.DivRem(client.TicksOutdated++, NoticeTicks) is (var notices, 0))
                 {
@@ -154,7 +156,7 @@ internal sealed class ClientRoles(RespServices services)
                 connection.Close();
     }
 
-    /// <summary>With RESP2 the library has another connection for subscriptions, which has the same name and host.</summary>
+    /// <summary>With RESP2 the library has another connection for subscriptions, which has the same user, name and host.</summary>
     private IEnumerable<ClientSession> ListenersOf(List<ClientSession> clients)
     {
         var origins = clients.Where(session => session.Protocol == 2).Select(OriginOf).ToHashSet();
@@ -164,7 +166,8 @@ internal sealed class ClientRoles(RespServices services)
         return clients.Where(session => session.Protocol == 3).Concat(siblings);
     }
 
-    private static (string Name, string Host) OriginOf(ClientSession session) => (session.Name, ClusterCommands.Split(session.Remote).Host);
+    private static (User User, string Name, string Host) OriginOf(ClientSession session) =>
+        (session.User, session.Name, ClusterCommands.Split(session.Remote).Host);
 
     /// <summary>It makes the library ask all its servers for their roles.</summary>
     private static void PushNotice(ClientSession session)

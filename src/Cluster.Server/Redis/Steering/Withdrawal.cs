@@ -25,6 +25,7 @@ internal sealed class Withdrawal(RespServices services, Func<bool> isCutOff)
     {
         _ticks = isCutOff() ? Math.Min(_ticks + 1, TicksMin) : 0;
         _isActive = _ticks == TicksMin;
+        services.Backend?.Directory.IsWithdrawn = _isActive;
         if (_ticks == 0) _lastClientServed = services.LastClientId;
         if (!_isActive) return;
         foreach (var session in services.Clients.All)

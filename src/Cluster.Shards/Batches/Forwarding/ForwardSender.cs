@@ -77,6 +77,9 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>The core that runs on this node, if any. Only it can endorse a read: the term here follows hints, and can fall.</summary>
     public Func<ReplicaCore?> RunningCore { get; set; } = static () => null;
 
+    /// <summary>Its clients go on at other nodes. A write that waited here could overwrite their later ones, so none waits.</summary>
+    public Func<bool> IsWithdrawn { get; set; } = static () => false;
+
     public int QueuedCount => _queued.Count;
 
     public int UnansweredCount => _inFlight.Count + _doubts.Count;
@@ -434,5 +437,5 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         return null;
     }
 
-    private bool Expired(CommandBatch batch, long now) => now - batch.Progress.SubmittedAt >= _timeoutMicros;
+    private bool Expired(CommandBatch batch, long now) => now - batch.Progress.SubmittedAt >= _timeoutMicros || IsWithdrawn();
 }

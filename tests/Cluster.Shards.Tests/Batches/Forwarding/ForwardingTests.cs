@@ -248,6 +248,19 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    public void A_node_that_has_sent_its_clients_away_does_not_send_their_writes_when_it_returns()
+    {
+        Submit("a");
+        _sender.IsWithdrawn = () => true;
+        _sender.Tick(now: 1_000_000);
+        _sender.IsWithdrawn = () => false;
+        Leads(Leader, 1);
+        DeliverAll();
+        Assert.Empty(_applied);
+        Assert.StartsWith("a=CLUSTERDOWN", Assert.Single(_owner.Completed));
+    }
+
+    [Fact]
     public void An_unknown_leader_is_found_by_asking_replicas()
     {
         Submit("a");

@@ -9,7 +9,7 @@ internal sealed class RedisWriter(string name, IDatabase db) : Writer(name)
     public static async Task<Writer> OpenAsync(string name, string connection) =>
         new RedisWriter(name, (await ConnectionMultiplexer.ConnectAsync(connection)).GetDatabase());
 
-    protected override Task AddAsync(int number) => db.SetAddAsync(_key, number);
+    protected override Task AddAsync(int number) => db.ListRightPushAsync(_key, number);
 
-    protected override async Task<IEnumerable<int>> ReadAsync() => (await db.SetMembersAsync(_key)).Select(member => (int)member);
+    protected override async Task<IEnumerable<int>> ReadAsync() => (await db.ListRangeAsync(_key)).Select(item => (int)item);
 }

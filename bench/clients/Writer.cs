@@ -35,6 +35,8 @@ internal abstract class Writer(string name)
             await Task.Delay(Rest);
         }
 
-        Console.WriteLine($"{name} lost {acknowledged.Except(await ReadAsync()).Count()}");
+        int[] stored = [.. await ReadAsync()];
+        Console.WriteLine($"{name} doubled {stored.Length - stored.Distinct().Count()}");
+        Console.WriteLine($"{name} lost {acknowledged.Except(stored).Count()}");
     }
 }

@@ -4,6 +4,7 @@ const Redis = require('ioredis');
 const redis = new Redis({
   sentinels: process.argv.slice(2).map(host => ({ host, port: 26379 })), name: 'mymaster',
   connectTimeout: 2000, socketTimeout: 2000, sentinelCommandTimeout: 1000,
+  autoResendUnfulfilledCommands: false, commandTimeout: 5000,
 });
 redis.on('error', error => console.error(error.message));
 let ended = false;
@@ -13,7 +14,7 @@ async function main() {
   const acknowledged = [];
   for (let number = 1; !ended; number++) {
     try {
-      await redis.sadd('ioredis', number);
+      await redis.rpush('ioredis', number);
       acknowledged.push(String(number));
       console.log('ioredis ok');
     } catch (error) {
@@ -21,7 +22,9 @@ async function main() {
     }
     await new Promise(resolve => setTimeout(resolve, 20));
   }
-  const stored = new Set(await redis.smembers('ioredis'));
+  const all = await redis.lrange('ioredis', 0, -1);
+  const stored = new Set(all);
+  console.log(`ioredis doubled ${all.length - stored.size}`);
   console.log(`ioredis lost ${acknowledged.filter(number => !stored.has(number)).length}`);
   redis.disconnect();
 }

@@ -13,11 +13,13 @@ master = sentinel.master_for("mymaster", socket_timeout=2, retry=once)
 acknowledged: set[int] = set()
 for number in itertools.count(1):
     try:
-        master.sadd("redis-py", number)
+        master.rpush("redis-py", number)
         acknowledged.add(number)
         print("redis-py ok", flush=True)
     except redis.RedisError as error:
         print("redis-py failed", error, flush=True)
     if select.select([sys.stdin], [], [], 0.02)[0]:
         break
-print("redis-py lost", len(acknowledged - set(map(int, master.smembers("redis-py")))), flush=True)
+stored = [int(number) for number in master.lrange("redis-py", 0, -1)]
+print("redis-py doubled", len(stored) - len(set(stored)), flush=True)
+print("redis-py lost", len(acknowledged - set(stored)), flush=True)

@@ -45,7 +45,7 @@ spec:
             - {name: metrics, containerPort: 9090}
           # The application starts when the restore has ended. This allows it an hour.
           startupProbe:
-            httpGet: {path: /health/ready, port: metrics}
+            httpGet: {path: /health/started, port: metrics}
             periodSeconds: 2
             failureThreshold: 1800
           livenessProbe:

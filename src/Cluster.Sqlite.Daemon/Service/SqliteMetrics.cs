@@ -12,6 +12,9 @@ internal static class SqliteMetrics
     [
         new(HttpRoute.Other, "/metrics", context => PrometheusWriter.ReplyAsync(context, to => Write(to, databases))),
         new(HttpRoute.Other, "/health/live", context => context.ReplyAsync(200, "live\n")),
+        new(HttpRoute.Other, "/health/started", context => databases.IsStarting
+            ? context.ReplyAsync(503, "not started\n")
+            : context.ReplyAsync(200, "started\n")),
         new(HttpRoute.Other, "/health/ready", context => databases.Problems is [_, ..] lines
             ? context.ReplyAsync(503, $"not ready: {string.Join('\n', lines)}\n")
             : context.ReplyAsync(200, "ready\n")),

@@ -249,6 +249,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         string obstacle = Directory.CreateDirectory(Expand("@/r/ltx/0/0000000000000001-0000000000000001.ltx")).FullName;
         await StartAsync("sync-interval: 20ms\n" + OneDatabase);
         await UntilAsync("health/ready", "503 not ready: @/a.db: ");
+        Assert.Equal("200 started\n", await SendAsync("health/started"));
         Assert.Contains("replicate_healthy{db='@/a.db'} 0", await SendAsync("metrics"));
         Directory.Delete(obstacle);
         await UntilAsync("health/ready", "200 ready");

@@ -17,7 +17,7 @@ if (args.Length == 2)
 {
     await using var db = new Shop(options);
     await db.Database.EnsureCreatedAsync();
-    for (int i = 0; i < Shop.FirstOrders; i++, db.ChangeTracker.Clear()) await db.SaveAsync();
+    await db.SaveAsync(Shop.FirstOrders);
     return;
 }
 

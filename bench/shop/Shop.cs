@@ -17,11 +17,16 @@ internal sealed class Shop(DbContextOptions options) : DbContext(options)
 
     public async Task FindAsync(int id) => _ = await Orders.FindAsync(id) ?? throw new InvalidDataException($"order {id} is missing");
 
-    public Task SaveAsync()
+    public Task SaveAsync(int orders = 1)
+    {
+        for (int i = 0; i < orders; i++) AddOrder();
+        return SaveChangesAsync();
+    }
+
+    private void AddOrder()
     {
         var lines = Enumerable.Range(1, LinesPerOrder).Select(i => new Line { Product = $"product {i}", Cents = 100 * i }).ToList();
         Add(new Order { Customer = "ada@example.org", Cents = lines.Sum(line => line.Cents), Lines = lines });
-        return SaveChangesAsync();
     }
 
     internal sealed class Order

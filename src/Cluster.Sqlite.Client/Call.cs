@@ -18,7 +18,7 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
     public bool IsAsync { get; private set; } = isAsync;
 
     /// <summary>The connection of its transaction. Null for the shared ones.</summary>
-    public HttpClient? Lane { get; private set; }
+    public LaneConnection? Lane { get; private set; }
 
     /// <summary>A query stops after its first row.</summary>
     public bool IsScalar { get; init; }
@@ -43,7 +43,7 @@ internal sealed class Call(bool isAsync, int timeoutSeconds, CancellationToken c
     public static Call InBackground() => new(isAsync: true, ConnectionSettings.DefaultTimeoutSeconds);
 
     /// <summary>The rest of this call, for a thread that may block.</summary>
-    public Call Blocking(HttpClient? lane)
+    public Call Blocking(LaneConnection? lane)
     {
         var rest = (Call)MemberwiseClone();
         (rest.IsAsync, rest.Lane) = (false, lane);

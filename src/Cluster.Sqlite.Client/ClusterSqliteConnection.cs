@@ -123,6 +123,13 @@ public sealed class ClusterSqliteConnection : DbConnection
     public ValueTask<DbTransaction> BeginTransactionAsync(bool deferred, CancellationToken cancellationToken = default) =>
         new(BeginAsync(IsolationLevel.Unspecified, deferred, isAsync: true, cancellationToken));
 
+    /// <inheritdoc cref="Session.BeginsLater"/>
+    internal DbTransaction BeginWithNextCommand()
+    {
+        Session.BeginsLater = true;
+        return Transaction = new(this);
+    }
+
     internal Task<List<StatementResult>> RunAsync(string sql, bool isAsync, CancellationToken cancellation = default) =>
         Session.ExecuteAsync(SqlText.Split(sql), new(isAsync, Session.Timeout(DefaultTimeout), cancellation));
 

@@ -22,6 +22,12 @@ public sealed class ClusterSqliteException : SqliteException
 
     internal bool IsSnapshotLost { get; init; }
 
+    /// <summary>No node has taken the request.</summary>
+    internal bool IsUnreachable { get; private init; }
+
+    /// <summary>The transaction that should begin with the command has not begun.</summary>
+    internal bool IsOfBegin { get; set; }
+
     /// <summary>The results of the statements before the one that failed. Null unless a statement failed.</summary>
     internal List<StatementResult>? Earlier { get; set; }
 
@@ -34,6 +40,9 @@ public sealed class ClusterSqliteException : SqliteException
 
     internal static ClusterSqliteException NotCommitted(string cause, bool isStreamExpired = false) =>
         new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsStreamExpired = isStreamExpired };
+
+    internal static ClusterSqliteException Unreachable(string causes) =>
+        new($"Not committed: no node can be reached. {causes}", SQLITE_IOERR, isTransient: true) { IsUnreachable = true };
 
     internal static ClusterSqliteException Unknown(string cause) =>
         new($"The outcome is unknown: {cause}", SQLITE_IOERR) { IsOutcomeUnknown = true };

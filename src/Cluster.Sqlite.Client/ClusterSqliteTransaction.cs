@@ -43,7 +43,8 @@ internal sealed class ClusterSqliteTransaction(ClusterSqliteConnection connectio
     /// <summary>SQLite ends a transaction by itself at some errors. Later statements would then commit one by one.</summary>
     public void CheckOpen()
     {
-        if (!IsCurrent || !connection.Session.IsInTransaction) throw new InvalidOperationException("The transaction has ended.");
+        if (!IsCurrent || connection.Session is { IsInTransaction: false, BeginsLater: false })
+            throw new InvalidOperationException("The transaction has ended.");
     }
 
     protected override void Dispose(bool disposing)
@@ -54,6 +55,7 @@ internal sealed class ClusterSqliteTransaction(ClusterSqliteConnection connectio
     private async Task EndAsync(bool commits, bool isAsync, CancellationToken cancellation = default)
     {
         if (commits || !IsCurrent) CheckOpen();
+        connection.Session.BeginsLater = false;
         if (connection.Session.IsInTransaction)
             await connection.RunAsync(commits ? "COMMIT" : "ROLLBACK", isAsync, cancellation).ConfigureAwait(false);
         connection.Transaction = null;

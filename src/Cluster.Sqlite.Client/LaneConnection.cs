@@ -8,7 +8,11 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal sealed class LaneConnection
 {
+    /// <summary>Less than the time for which the handler keeps an idle connection.</summary>
+    private const int WarmMillis = 10_000;
+
     private volatile TaskCompletionSource _lent = new();
+    private long _warmUntil;
 
     public LaneConnection(Func<SocketsHttpHandler> createHandler)
     {
@@ -19,7 +23,18 @@ internal sealed class LaneConnection
 
     public HttpClient Http { get; }
 
-    public void Lend() => _lent.SetResult();
+    /// <summary>It is chosen once for a transaction, so that no connection is opened under the write lock.</summary>
+    public WriterShortcut.Route? Shortcut { get; private set; }
+
+    public void Lend(WriterShortcut.Route? shortcut)
+    {
+        // The commit takes no shortcut, so its connection must be open already.
+        Shortcut = Environment.TickCount64 < _warmUntil ? shortcut : null;
+        _lent.SetResult();
+    }
+
+    /// <summary>Call after a reply that took no shortcut.</summary>
+    public void MarkWarm() => _warmUntil = Environment.TickCount64 + WarmMillis;
 
     /// <summary>A read ahead then waits without a thread, until the next transaction.</summary>
     public void Rest() => _lent = new();

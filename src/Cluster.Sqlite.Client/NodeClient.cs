@@ -16,6 +16,9 @@ internal sealed record Request<T>(
 /// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and never sends a request twice.</summary>
 internal sealed class NodeClient(ConnectionSettings settings)
 {
+    /// <summary>A node has to watch the writer file for commits once it has told its path.</summary>
+    public const string Status = "?path=false";
+
     private const string ClusterCertificateName = "cluster.internal";
     private const int MemoryBytesMax = 32 << 20;
 
@@ -25,11 +28,18 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
-    private readonly SslClientAuthenticationOptions _tls = Tls(settings);
+    private readonly SslClientAuthenticationOptions _tls = Tls(settings, Trust(settings));
     private int _current;
 
     private HttpClient Shared =>
         field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
+
+    public SslClientAuthenticationOptions TlsFor(Uri node)
+    {
+        var options = Tls(settings, _tls.CertificateChainPolicy);
+        options.TargetHost = node.IdnHost;
+        return options;
+    }
 
     public SocketsHttpHandler NewHandler() => new()
     {
@@ -47,7 +57,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
     public async Task<T> SendAsync<T>(Request<T> request, Call call, CancellationToken abort, Uri? only = null)
     {
         var unreached = new List<(Uri Node, Exception Cause)>();
-        var http = call.Lane ?? Shared;
+        var http = call.Lane?.Http ?? Shared;
         var nodes = only is null ? settings.Nodes : [only];
         for (int next = Volatile.Read(ref _current); unreached.Count < nodes.Length; next++)
         {
@@ -59,7 +69,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
             message.Headers.Accept.ParseAdd("application/octet-stream, application/json");
             // A node refuses a body that is too large by closing the connection, which would hide its reply.
             message.Headers.ExpectContinue = request.Body.Length > 1 << 20;
-            using var watch = nodes.Length > 1 ? new PeriodicTimer(WatchInterval) : null;
+            using var watch = settings.Nodes.Length > 1 ? new PeriodicTimer(WatchInterval) : null;
             var silence = new CancellationTokenSource();
             if (watch is not null) _ = WatchAsync(node, watch, silence);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(abort, silence.Token);
@@ -90,7 +100,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         string causes = string.Join("; ", unreached.Select(pair => $"{pair.Node.Authority}: {pair.Cause.GetBaseException().Message}"));
         throw unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
             ? new ClusterSqliteException($"TLS failed. {causes}", SQLITE_CANTOPEN)
-            : ClusterSqliteException.NotCommitted($"no node can be reached. {causes}");
+            : ClusterSqliteException.Unreachable(causes);
     }
 
     /// <summary>A large reply may take any time, as long as its parts arrive.</summary>
@@ -122,10 +132,11 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private static ClusterSqliteException Unanswered(string cause, bool mayCommit) =>
         mayCommit ? ClusterSqliteException.Unknown(cause) : ClusterSqliteException.NotCommitted(cause);
 
-    private static SslClientAuthenticationOptions Tls(ConnectionSettings settings)
+    private static SslClientAuthenticationOptions Tls(ConnectionSettings settings, X509ChainPolicy? trust)
     {
-        var options = new SslClientAuthenticationOptions
+        return new SslClientAuthenticationOptions
         {
+            CertificateChainPolicy = trust,
             RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
             {
                 if ((errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != SslPolicyErrors.None)
@@ -136,14 +147,18 @@ internal sealed class NodeClient(ConnectionSettings settings)
                     : throw new AuthenticationException("its certificate is for another name; see Certificate Name");
             },
         };
-        if (settings.RootCertificate is not { } file) return options;
-        var policy = options.CertificateChainPolicy = new()
+    }
+
+    private static X509ChainPolicy? Trust(ConnectionSettings settings)
+    {
+        if (settings.RootCertificate is not { } file) return null;
+        var policy = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
         };
         policy.CustomTrustStore.ImportFromPemFile(file);
-        return policy.CustomTrustStore.Count > 0 ? options : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
+        return policy.CustomTrustStore.Count > 0 ? policy : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
     }
 
     /// <summary>Tells a slow statement from a node that is paused, has lost power or is cut off, which closes no connection.</summary>

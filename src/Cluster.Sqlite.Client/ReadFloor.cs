@@ -10,6 +10,9 @@ internal sealed class ReadFloor
 
     public Position? Newest => Volatile.Read(ref _position);
 
+    /// <summary>The writer may have a commit of this process that is not in the log yet.</summary>
+    public bool IsInDoubt => Volatile.Read(ref _confirmedAt) <= Volatile.Read(ref _doubtedAt);
+
     /// <summary>Null unless it covers all commits of others that are older than this.</summary>
     public Position? Within(TimeSpan age)
     {

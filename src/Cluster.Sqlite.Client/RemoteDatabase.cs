@@ -11,7 +11,8 @@ internal sealed class RemoteDatabase
     private readonly NodeClient _nodes;
     private readonly ReplicaLocator _replica;
     private readonly ReplicaPool _replicaPool;
-    private readonly SharedProbe _probe;
+    private readonly SharedProbe<Position?> _probe;
+    private readonly WriterShortcut _shortcut;
     private readonly ReadFloor _floor = new();
     private readonly ConcurrentStack<Session> _pool = new();
 
@@ -22,10 +23,11 @@ internal sealed class RemoteDatabase
     {
         Settings = settings;
         _nodes = new(settings);
-        _replica = new(_nodes, settings.Nodes);
+        _replica = new(_nodes, settings);
         _replicaPool = new(settings.Pooling);
         _probe = new(ConfirmAsync, settings.TimeoutSeconds);
-        Lanes = new(_nodes.NewHandler);
+        _shortcut = new(_nodes, settings.Nodes);
+        Lanes = new(_nodes.NewHandler, _shortcut);
     }
 
     public ConnectionSettings Settings { get; }
@@ -51,7 +53,13 @@ internal sealed class RemoteDatabase
         try
         {
             var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
-            var reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
+            var reply = mayCommit ? null : await _shortcut.TrySendAsync(request, call, abort).ConfigureAwait(false);
+            if (reply is null)
+            {
+                reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
+                call.Lane?.MarkWarm();
+            }
+
             if (reply.Position is { } position) _floor.Raise(position);
             if (reply.Error is { SqliteExtendedErrorCode: SQLitePCL.raw.SQLITE_BUSY_SNAPSHOT }) _floor.Doubt();
             return reply;
@@ -71,6 +79,11 @@ internal sealed class RemoteDatabase
         // A file that lacks even what this process has seen is not worth the question to the writer.
         if (_floor.Newest is { } seen && !_replica.Has(seen) && await _replica.FileWithAsync(seen, call).ConfigureAwait(false) is null)
             return null;
+
+        // Only the writer can settle an unknown outcome, name the state for a strict reader, and begin a period of staleness.
+        bool needsWriter = _floor.IsInDoubt || Settings.StrictReaders || Settings.MaxStaleness > TimeSpan.Zero;
+        if (!needsWriter && await _replica.CheckAsync(call).ConfigureAwait(false) is (true, var current))
+            return current is null ? null : _replicaPool.Take(current);
         var floor = _floor.Within(Settings.MaxStaleness) ?? await _probe.AskAsync(call).ConfigureAwait(false);
         if (floor is null || await _replica.FileWithAsync(floor, call).ConfigureAwait(false) is not { } file) return null;
         var connection = _replicaPool.Take(file);
@@ -78,7 +91,7 @@ internal sealed class RemoteDatabase
         return connection;
     }
 
-    public Task<bool> ExistsAsync(Call call) => IsThereAsync(() => ConfirmAsync(call), call);
+    public Task<bool> ExistsAsync(Call call, bool awaitsNodes = true) => IsThereAsync(() => ConfirmAsync(call), call, awaitsNodes);
 
     public Task CreateAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Put, call), call);
 
@@ -89,7 +102,7 @@ internal sealed class RemoteDatabase
     }
 
     /// <summary>Repeats an idempotent request. False if it finds no database.</summary>
-    private static async Task<bool> IsThereAsync(Func<Task> request, Call call)
+    private static async Task<bool> IsThereAsync(Func<Task> request, Call call, bool awaitsNodes = true)
     {
         while (true)
         {
@@ -101,6 +114,7 @@ internal sealed class RemoteDatabase
             catch (ClusterSqliteException error) when (error.IsMissingDatabase || (error.IsTransient && call.HasTime))
             {
                 if (error.IsMissingDatabase) return false;
+                if (error.IsUnreachable && !awaitsNodes) throw;
                 await call.PauseAsync().ConfigureAwait(false);
             }
         }

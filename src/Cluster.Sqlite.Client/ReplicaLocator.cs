@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Text;
 using System.Text.Json;
 
 namespace Cluster.Sqlite.Client;
@@ -6,7 +8,7 @@ namespace Cluster.Sqlite.Client;
 /// Finds the node whose replica file this process can read. An equal path proves nothing, as containers have equal paths. The proof is a
 /// random token that the node reports and also keeps beside the file. Any thread.
 /// </summary>
-internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
+internal sealed class ReplicaLocator(NodeClient client, ConnectionSettings settings)
 {
     private const int PauseMillisMin = 100;
     private const int PauseMillisMax = 30_000;
@@ -14,6 +16,7 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
     /// <summary>While the file keeps falling behind, its node is asked this seldom.</summary>
     private const int AskMillis = 100;
 
+    private readonly ConcurrentDictionary<Uri, ReplicaCheck> _checks = [];
     private volatile Replica? _found;
     private long _nextQuestion;
     private long _nextSearch;
@@ -40,13 +43,26 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
         return current?.Has(floor) == true ? current.File : null;
     }
 
+    /// <summary>The file if it has every commit that was acknowledged before now. Only a node since 0.5.0 can tell.</summary>
+    public async Task<(bool IsKnown, ReplicaFile? File)> CheckAsync(Call call)
+    {
+        if (_found is not { File.Opening: not null } replica) return default;
+        if (!_checks.TryGetValue(replica.Node, out var check))
+            check = _checks.GetOrAdd(replica.Node, new ReplicaCheck(client, replica.Node, settings));
+        string? answer = await check.AskAsync(call).ConfigureAwait(false);
+        if (answer is null or ReplicaCheck.Behind) return (answer is not null, null);
+        if (answer == replica.File.Name && replica.IsHere()) return (true, replica.File);
+        _found = null;
+        return (true, null);
+    }
+
     /// <summary>As far as is known, without a look at the file.</summary>
     public bool Has(Position floor) => _found?.Has(floor) == true;
 
     private async Task SearchAsync()
     {
         Replica? found = null;
-        foreach (var node in nodes) found ??= await AskAsync(node, isAsync: true, CancellationToken.None).ConfigureAwait(false);
+        foreach (var node in settings.Nodes) found ??= await AskAsync(node, isAsync: true, CancellationToken.None).ConfigureAwait(false);
         _found = found;
         _pauseMillis = found is null ? Math.Min(_pauseMillis * 2, PauseMillisMax) : PauseMillisMin;
         Volatile.Write(ref _nextSearch, Environment.TickCount64 + _pauseMillis);
@@ -57,7 +73,7 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
         try
         {
             var request = new Request<Replica>(
-                HttpMethod.Get, "", body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
+                HttpMethod.Get, NodeClient.Status, body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
             var replica = await client.SendAsync(request, new(isAsync, timeoutSeconds: 1), cancellation, node).ConfigureAwait(false);
             return replica.Position.Txid > 0 && replica.IsHere() ? replica : null;
         }
@@ -85,10 +101,9 @@ internal sealed class ReplicaLocator(NodeClient client, Uri[] nodes)
             if (File.Path is "" or ['\\' or '/', '\\' or '/', ..] || File.Token == "") return false;
             try
             {
-                const FileShare sharing = FileShare.ReadWrite | FileShare.Delete;
-                using var file = new FileStream(File.Path + ".token", FileMode.Open, FileAccess.Read, sharing);
-                using var reader = new StreamReader(file);
-                return reader.ReadToEnd() == File.Token;
+                using var file = System.IO.File.OpenHandle(File.Path + ".token", share: FileShare.ReadWrite | FileShare.Delete);
+                Span<byte> token = stackalloc byte[256];
+                return Ascii.Equals(token[..RandomAccess.Read(file, token, 0)], File.Token);
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {

@@ -2,7 +2,11 @@ namespace Cluster.Sqlite.Client;
 
 /// <param name="Token">Changes when the node starts.</param>
 /// <param name="Opening">Changes when the node opens the file again, which may be a new one. Null from a node before 0.5.0.</param>
-internal sealed record ReplicaFile(string Path, string Token, long? Opening);
+internal sealed record ReplicaFile(string Path, string Token, long? Opening)
+{
+    /// <summary>What its node calls this opening of the file.</summary>
+    public string Name { get; } = FormattableString.Invariant($"{Token} {Opening}");
+}
 
 /// <summary>
 /// Keeps connections to the replica file for a short time, because a new one parses the whole schema. Any thread.

@@ -19,6 +19,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     private static readonly Statement KeysOn = Pragma("foreign_keys = 1"), KeysOff = Pragma("foreign_keys = 0");
     private static readonly Statement ChecksOn = Pragma("ignore_check_constraints = 0");
+    private static readonly Statement Begin = SqlText.Split("BEGIN IMMEDIATE")[0];
 
     private readonly SessionState _state = new();
     private readonly Gate _turn = new(places: 1);
@@ -43,6 +44,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Lets PRAGMA foreign_keys act inside a transaction. Call <see cref="SetForeignKeys"/> after that has ended.</summary>
     public bool SwitchesKeys { get; set; }
 
+    /// <summary>The next command begins a transaction first, which saves a round trip under the write lock.</summary>
+    public bool BeginsLater { get; set; }
+
     private bool NeedsStream => _baton is not null && (_state.IsInTransaction || _state.HasTemporary || _snapshot.IsHeld);
 
     public void Open()
@@ -65,6 +69,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     public Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
     {
+        if (BeginsLater) return BeginWithAsync(statements, call);
+
         // I6. If a task ends just while its caller begins to await it, the caller continues in the pool's queue. So one of the provider's
         // threads waits for a quick reply itself, and its caller finds the task complete.
         bool waits = _lane is not null && OwnThreads.IsCurrent
@@ -108,6 +114,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     public void Dispose() => _ = InTurnAsync(() =>
     {
         if (_baton is not null && !_isResting) Abandon();
+        BeginsLater = false;
         _state.EndTransaction();
         _state.AcceptLoss();
         if (_state.HasSet(Statement.ForeignKeys)) SetLater(KeysOn);
@@ -142,7 +149,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         if (_lane is { } lane)
         {
             await OwnThreads.Enter();
-            call = call.Blocking(lane.Http);
+            call = call.Blocking(lane.Connection);
         }
 
         if (NeedsStream) await ((Task)SendAsync([], call)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -162,6 +169,21 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         await _turn.EnterAsync().ConfigureAwait(false);
         change();
         LeaveTurn();
+    }
+
+    private async Task<List<StatementResult>> BeginWithAsync(Statement[] statements, Call call)
+    {
+        BeginsLater = false;
+        try
+        {
+            return (await RunAsync([Begin, .. statements], call).ConfigureAwait(false))[1..];
+        }
+        catch (ClusterSqliteException error)
+        {
+            error.Earlier = error.Earlier is [_, .. var after] ? after : null;
+            error.IsOfBegin = error is { Earlier: null, SqliteErrorCode: not SQLitePCL.raw.SQLITE_TOOBIG };
+            throw;
+        }
     }
 
     private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
@@ -184,7 +206,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             {
                 hasLeftPool = call.IsAsync;
                 if (hasLeftPool) await OwnThreads.Enter();
-                call = call.Blocking(lane.Http);
+                call = call.Blocking(lane.Connection);
             }
 
             return await RepeatAsync(statements, call).ConfigureAwait(false);
@@ -330,7 +352,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         if (lane is not null)
         {
             await OwnThreads.Enter();
-            call = call.Blocking(lane.Http);
+            call = call.Blocking(lane.Connection);
         }
 
         Task closing = database.SendAsync(Hrana.Write(baton, [], closes: true, call), false, call, CancellationToken.None);

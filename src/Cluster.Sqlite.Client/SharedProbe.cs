@@ -1,29 +1,30 @@
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// Lets concurrent local reads ask for the writer's position with one request. Any thread.
+/// Lets concurrent local reads ask their question with one request. Any thread.
 /// Invariant: a caller gets the answer to a request that was sent after its call began.
 /// </summary>
-internal sealed class SharedProbe(Func<Call, Task<Position?>> ask, int timeoutSeconds)
+internal sealed class SharedProbe<T>(Func<Call, Task<T>> ask, int timeoutSeconds)
 {
     private readonly Lock _gate = new();
-    private TaskCompletionSource<Position?>? _next;
+    private TaskCompletionSource<T>? _next;
     private bool _isAsking;
 
-    public async Task<Position?> AskAsync(Call call)
+    public Task<T> AskAsync(Call call)
     {
         // A thread that blocks must not depend on work that needs another thread of the pool.
-        if (!call.IsAsync) return await ask(call).ConfigureAwait(false);
-        Task<Position?> answer;
-        bool begins;
+        if (!call.IsAsync) return ask(call);
         lock (_gate)
         {
-            answer = (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-            begins = !_isAsking;
+            if (_isAsking) return WaitAsync((_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task, call);
             _isAsking = true;
         }
 
-        if (begins) _ = AskWhileNeededAsync();
+        return AskFirstAsync(call);
+    }
+
+    private static async Task<T> WaitAsync(Task<T> answer, Call call)
+    {
         try
         {
             return await answer.WaitAsync(call.ReplyTimeout, call.Cancellation).ConfigureAwait(false);
@@ -31,6 +32,18 @@ internal sealed class SharedProbe(Func<Call, Task<Position?>> ask, int timeoutSe
         catch (TimeoutException)
         {
             throw ClusterSqliteException.NotCommitted("the writer has not told its position in time");
+        }
+    }
+
+    private async Task<T> AskFirstAsync(Call call)
+    {
+        try
+        {
+            return await ask(call).ConfigureAwait(false);
+        }
+        finally
+        {
+            _ = AskWhileNeededAsync();
         }
     }
 
@@ -44,7 +57,7 @@ internal sealed class SharedProbe(Func<Call, Task<Position?>> ask, int timeoutSe
         }
     }
 
-    private TaskCompletionSource<Position?>? TakeNext()
+    private TaskCompletionSource<T>? TakeNext()
     {
         lock (_gate)
         {

@@ -6,7 +6,7 @@ namespace Cluster.Sqlite.Client;
 /// HTTP connections, each lent to one transaction from its request for the write lock to its end. A shared one could go to a request that
 /// waits for the lock, and opening another needs the runtime's pool. Any thread.
 /// </summary>
-internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler)
+internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler, WriterShortcut shortcut)
 {
     /// <summary>One has the lock. The others wait for it on the writer, or share a sync.</summary>
     private const int QueuedMax = 8;
@@ -27,7 +27,7 @@ internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler)
     private Lane Take(Gate? queue)
     {
         var connection = _idle.TryPop(out var idle) ? idle : new(createHandler);
-        connection.Lend();
+        connection.Lend(queue is null ? null : shortcut.Current);
         return new(_idle, connection, queue);
     }
 
@@ -36,7 +36,7 @@ internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler)
         // The application has dropped a connection with an open transaction.
         ~Lane() => queue?.Leave();
 
-        public HttpClient Http => connection.Http;
+        public LaneConnection Connection => connection;
 
         public void Dispose()
         {

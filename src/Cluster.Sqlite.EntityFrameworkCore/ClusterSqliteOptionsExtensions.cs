@@ -36,6 +36,7 @@ public static class ClusterSqliteOptionsExtensions
             .ReplaceService<IRelationalConnection, ContextConnection>()
             .ReplaceService<IShapedQueryCompilingExpressionVisitorFactory, SplitQueryCompiler.Factory>()
             .ReplaceService<IModificationCommandBatchFactory, SaveBatch.Factory>()
+            .ReplaceService<IBatchExecutor, SaveExecutor>()
             .ReplaceService<IRelationalDatabaseCreator, DatabaseCreator>()
             .ReplaceService<IHistoryRepository, MigrationHistory>()
             .ReplaceService<IMigrationCommandExecutor, AtomicMigrationExecutor>()

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 
@@ -7,10 +8,17 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     : RelationalConnection(dependencies)
 {
     private IRelationalCommand? _spare;
+    private ClusterSqliteConnection? _own;
 
     public ClusterSqliteConnection Client => (ClusterSqliteConnection)DbConnection;
 
     public bool HasInterceptors => Dependencies.ConnectionLogger.Interceptors?.Aggregate<IDbCommandInterceptor>() is not null;
+
+    public bool IsSaving { get; set; }
+
+    /// <summary>An interceptor may rely on the write lock once it has seen the transaction start.</summary>
+    private bool MayBeginLater => IsSaving && !Client.IsInTransaction && !HasInterceptors
+        && Dependencies.ConnectionLogger.Interceptors?.Aggregate<IDbTransactionInterceptor>() is null;
 
     public static ContextConnection Of(DbContext context) => (ContextConnection)context.GetService<IRelationalConnection>();
 
@@ -57,6 +65,32 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     {
         var connection = new ClusterSqliteConnection(ConnectionString);
         if (CommandTimeout is { } seconds) connection.DefaultTimeout = seconds;
-        return connection;
+        return _own = connection;
+    }
+
+    protected override DbTransaction ConnectionBeginTransaction(IsolationLevel isolationLevel) =>
+        MayBeginLater ? Client.BeginWithNextCommand() : base.ConnectionBeginTransaction(isolationLevel);
+
+    protected override ValueTask<DbTransaction> ConnectionBeginTransactionAsync(
+        IsolationLevel isolationLevel, CancellationToken cancellationToken = default) =>
+        MayBeginLater ? new(Client.BeginWithNextCommand()) : base.ConnectionBeginTransactionAsync(isolationLevel, cancellationToken);
+
+    /// <summary>A context that returns to its pool ends its session, as one that is disposed.</summary>
+    protected override void ResetState(bool disposeDbConnection)
+    {
+        base.ResetState(disposeDbConnection);
+        EndOwnSession();
+    }
+
+    /// <inheritdoc cref="ResetState"/>
+    protected override async ValueTask ResetStateAsync(bool disposeDbConnection)
+    {
+        await base.ResetStateAsync(disposeDbConnection).ConfigureAwait(false);
+        EndOwnSession();
+    }
+
+    private void EndOwnSession()
+    {
+        if (_own is { State: ConnectionState.Closed }) _own.EndSession();
     }
 }

@@ -10,6 +10,11 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
 
     public override Task<bool> ExistsAsync(CancellationToken cancellationToken = default) => ExistsAsync(Async(cancellationToken));
 
+    public override bool CanConnect() => CanConnectAsync(isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
+
+    public override Task<bool> CanConnectAsync(CancellationToken cancellationToken = default) =>
+        CanConnectAsync(isAsync: true, cancellationToken);
+
     public override void Create() => Remote.CreateAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
 
     public override Task CreateAsync(CancellationToken cancellationToken = default) => Remote.CreateAsync(Async(cancellationToken));
@@ -32,6 +37,20 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     private Call Async(CancellationToken cancellation) => Connection.StartCall(isAsync: true, cancellation);
 
     private Task<bool> ExistsAsync(Call call) => Connection.Client.IsInTransaction ? Task.FromResult(true) : Remote.ExistsAsync(call);
+
+    /// <summary>It waits for a new writer, but not for a node to start.</summary>
+    private async Task<bool> CanConnectAsync(bool isAsync, CancellationToken cancellation)
+    {
+        try
+        {
+            var call = Connection.StartCall(isAsync, cancellation);
+            return Connection.Client.IsInTransaction || await Remote.ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is not OperationCanceledException)
+        {
+            return false;
+        }
+    }
 
     private Task DeleteAsync(Call call)
     {

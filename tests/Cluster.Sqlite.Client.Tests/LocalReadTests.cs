@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using Microsoft.Data.Sqlite;
 
 namespace Cluster.Sqlite.Client.Tests;
 
@@ -11,6 +12,7 @@ public sealed class LocalReadTests(TestNode node)
 
     [Theory]
     [InlineData("", ";Local Reads=false")] // Another connection string shares nothing, like another process.
+    [InlineData(";Strict Readers=true", ";Local Reads=false")]
     [InlineData(Lenient, Lenient)]
     public async Task A_read_sees_the_last_write_of_anyone_or_with_staleness_of_its_own_process(string reading, string writing)
     {
@@ -72,18 +74,46 @@ public sealed class LocalReadTests(TestNode node)
     }
 
     [Fact]
-    public async Task Concurrent_reads_share_the_question_to_the_writer()
+    public async Task A_local_read_asks_one_question_and_sends_no_SQL_unless_that_gets_no_answer()
+    {
+        using var relay = new Relay(node.Address);
+        using var db = await OpenLocalAsync(relay.Setting);
+        var (checks, pipelines) = (relay.Checks, relay.Pipelines);
+        Assert.Equal((0L, true), Read(db));
+        Assert.Equal((checks + 1, pipelines), (relay.Checks, relay.Pipelines));
+
+        relay.DropReply("/replica HTTP/");
+        Assert.Equal((0L, true), Read(db));
+        Assert.Equal((checks + 2, pipelines + 1), (relay.Checks, relay.Pipelines));
+    }
+
+    [Fact]
+    public async Task Concurrent_reads_share_their_question()
     {
         using var relay = new Relay(node.Address);
         using var first = await OpenLocalAsync(relay.Setting);
-        int before = relay.Pipelines;
+        int before = relay.Checks;
         Assert.All(await Task.WhenAll(Enumerable.Range(0, 100).Select(async _ =>
         {
             await using var db = TestNode.Open(_database + relay.Setting);
             await using var command = new ClusterSqliteCommand("SELECT v FROM t", db);
             return (await command.ExecuteScalarAsync(), command.WasLocal);
         })), read => Assert.Equal((0L, true), read));
-        Assert.InRange(relay.Pipelines - before, 1, 99);
+        Assert.InRange(relay.Checks - before, 1, 99);
+    }
+
+    [Fact]
+    public async Task A_commit_to_the_writer_file_is_replicated_without_a_request_once_a_status_has_shown_its_path()
+    {
+        using var db = await OpenLocalAsync("");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var url = new Uri(node.Address, $"api/sqlite/{db.Database}");
+        Assert.Null((await http.GetFromJsonAsync<Status>(url + "?path=false"))!.Path);
+        string path = (await http.GetFromJsonAsync<Status>(url))!.Path!;
+        using (var file = new SqliteConnection($"Data Source={path};Pooling=false")) file.Execute("UPDATE t SET v = 1");
+
+        // The first look at all files would come after 30 s.
+        await TestNode.UntilAsync(() => Read(db) is (1L, true)).WaitAsync(TimeSpan.FromSeconds(20));
     }
 
     private static (object? Value, bool WasLocal) Read(ClusterSqliteConnection db, string sql = "SELECT v FROM t")
@@ -100,5 +130,5 @@ public sealed class LocalReadTests(TestNode node)
         return db;
     }
 
-    private sealed record Status(string ReplicaPath);
+    private sealed record Status(string ReplicaPath, string? Path);
 }

@@ -11,7 +11,9 @@ internal sealed class Relay : IDisposable
     private readonly int _target;
     private volatile Cut? _cut;
     private volatile bool _isDead;
+    private volatile bool _isSilent;
     private int _pipelines;
+    private int _checks;
 
     public Relay(Uri node)
     {
@@ -27,6 +29,12 @@ internal sealed class Relay : IDisposable
     /// <summary>The requests with SQL so far.</summary>
     public int Pipelines => Volatile.Read(ref _pipelines);
 
+    /// <summary>The questions about the replica file so far.</summary>
+    public int Checks => Volatile.Read(ref _checks);
+
+    /// <summary>Changes each reply, and must keep its length.</summary>
+    public Func<string, string> Rewrite { get; set; } = reply => reply;
+
     public bool HasCut => _cut is null;
 
     public void DropRequest(string text) => _cut = new(text, IsDelivered: false);
@@ -35,13 +43,16 @@ internal sealed class Relay : IDisposable
 
     public void DropEverything() => _isDead = true;
 
+    /// <summary>Requests vanish, and connections stay open.</summary>
+    public void Silence() => _isSilent = true;
+
     public void Dispose() => _listener.Dispose();
 
-    private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> passes)
+    private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> passes, Func<string, string> change)
     {
         byte[] buffer = new byte[1 << 16];
         while (await from.GetStream().ReadAsync(buffer) is > 0 and var count && passes(Encoding.Latin1.GetString(buffer, 0, count)))
-            await to.GetStream().WriteAsync(buffer.AsMemory(0, count));
+            await to.GetStream().WriteAsync(Encoding.Latin1.GetBytes(change(Encoding.Latin1.GetString(buffer, 0, count))));
     }
 
     private async Task AcceptAsync()
@@ -55,13 +66,14 @@ internal sealed class Relay : IDisposable
         using var node = new TcpClient { NoDelay = client.NoDelay = true };
         await node.ConnectAsync(IPAddress.Loopback, _target);
         bool dropsReply = false;
-        await Task.WhenAny(CopyAsync(node, client, _ => !dropsReply), CopyAsync(client, node, request =>
+        await Task.WhenAny(CopyAsync(node, client, _ => !dropsReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
         {
             if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
+            if (request.Contains("/replica HTTP/", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);
             if (_cut is not { } cut || !request.Contains(cut.Text, StringComparison.Ordinal)) return !_isDead;
             _cut = null;
             return dropsReply = cut.IsDelivered;
-        }));
+        }, request => _isSilent ? "" : request));
     }
 
     private sealed record Cut(string Text, bool IsDelivered);

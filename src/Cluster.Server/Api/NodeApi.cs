@@ -87,6 +87,7 @@ internal sealed class NodeApi(
             new(Get, "/api/sqlite/{database}/v2", context => context.ReplyAsync(Status200OK, "Hrana 2\n"), Right.ReadDatabase),
             new(Get, "/api/sqlite/{database}/v3", context => context.ReplyAsync(Status200OK, "Hrana 3\n"), Right.ReadDatabase),
             Sql("v1/execute"), Sql("v1/batch"), Sql(SqlCall.Pipeline2), Sql(SqlCall.Pipeline), Sql(SqlCall.Cursor),
+            new(["GET"], "/api/sqlite/{database}/replica", Sqlite(request => request.CheckReplicaAsync()), Right.ReadDatabase),
             new(Post, "/api/sqlite/{database}/sync", Sqlite(request => request.SyncAsync()), Right.WriteDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}", Sqlite(request => request.ListFilesAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}/{txid}/{part}", Sqlite(request => request.SendPartAsync()),

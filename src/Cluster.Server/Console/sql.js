@@ -132,7 +132,7 @@ function workbench(names, parameters, left) {
 /** @type {Page} */
 export const sqlPage = (parameters, left) => new Outlet(left).load(async signal => {
   /** @type {{ databases: { name: string }[] }} */
-  const { databases } = await ask('sqlite', {}, { signal });
+  const { databases } = await ask('sqlite', { path: 'false' }, { signal });
   return databases.length > 0 ? workbench(databases.map(({ name }) => name), parameters, left)
     : card('SQL', '', empty('No SQLite databases', 'Create one with `cluster sqlite create`.'));
 });

@@ -18,7 +18,7 @@ export const sqlitePage = refreshed('SQLite databases', async signal => {
    * @type {{ databases: { name: string, shard: number, writerNode: string | null, txid: number, replicaTxid: number, logBytes: number,
    *   problem: string | null }[] }}
    */
-  const { databases } = await ask('sqlite', {}, { signal });
+  const { databases } = await ask('sqlite', { path: 'false' }, { signal });
   if (databases.length === 0) return empty('No SQLite databases', 'Create one with `cluster sqlite create`.');
   return table('SQLite databases', databases, [
     ['Name', row => link('sql', { database: row.name }, row.name), 'mono'],

@@ -20,8 +20,8 @@ internal sealed class CatalogWatch(ClusterDatabases databases, NodeHandle self, 
 
     /// <summary>Makes a node read the catalog. False if it has not confirmed the database.</summary>
     public static async Task<bool> TellAsync(PeerClient peers, NodeView node, string name) =>
-        await peers.AskAsync<DatabaseDocument>(node, HttpMethod.Get, $"{SqliteEndpoint.Path}/{name}?txid=latest").ConfigureAwait(false)
-            is not null;
+        await peers.AskAsync<DatabaseDocument>(node, HttpMethod.Get, $"{SqliteEndpoint.Path}/{name}?txid=latest&path=false")
+            .ConfigureAwait(false) is not null;
 
     public async Task RunAsync(ShardRouter router, ShardDirectory shards, CancellationToken stop)
     {

@@ -37,9 +37,6 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private static readonly TimeSpan PollInterval = DatabaseWatch.Interval;
     private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestAfterFailures = TimeSpan.FromMinutes(5);
-
-    /// <summary>No event tells of a file that was deleted or overwritten, so an idle database looks this often.</summary>
-    private const long RoundMillis = 60_000;
     private static readonly TimeSpan KeepingTimeout = TimeSpan.FromSeconds(2);
 
     private readonly DatabaseContext _database;
@@ -61,7 +58,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
     private PageChecksums? _checksums;
     private bool _hasAdopted;
-    private long _nextRoundAt = Environment.TickCount64 + Random.Shared.NextInt64(RoundMillis / 2, RoundMillis);
+    private long _nextRoundAt;
+    private long _nextLookAt;
     private long _standbyUpdatedAt;
     private (long Generation, long Revision, long At) _requested;
     private (long Generation, long At) _vacancy = (-1, 0);
@@ -83,6 +81,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             if (_former.HasUnsealed) _sealStep.Wake(PollInterval);
             return pause;
         });
+        _nextRoundAt = Environment.TickCount64 + Random.Shared.NextInt64(node.Watch.RoundMillis / 2, node.Watch.RoundMillis);
         node.Watch.Add(this);
     }
 
@@ -139,6 +138,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
     private bool Rests => _failedTakeovers.Count > 1 && Stopwatch.GetElapsedTime(_failedTakeovers.At) < RestAfterFailures;
 
+    public bool ReplicaHas(PageLogHead head) => _replica.Has(head);
+
     /// <summary>The log, the shard's leader or a file may have changed.</summary>
     public void Wake()
     {
@@ -147,16 +148,33 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _leaseStep.Wake();
     }
 
-    /// <summary>For the watch's thread. Returns after how many milliseconds to call it again.</summary>
+    /// <summary>Call before an application learns the writer's path.</summary>
+    public void WatchFileOf(DatabaseWriter writer)
+    {
+        if (writer.IsPathKnown) return;
+        writer.IsPathKnown = true;
+        _node.Watch.LookAgain();
+    }
+
+    /// <summary>For the watch's thread. Returns when it is due next.</summary>
     public long LookAtFiles(long now)
     {
-        long interval = (long)_database.Settings.SyncInterval.TotalMilliseconds;
-        bool isRound = now >= _nextRoundAt;
-        _writer?.SyncIfChanged(inAnyCase: isRound);
-        if (!isRound) return interval;
-        _nextRoundAt = now + RoundMillis;
-        Wake();
-        return interval;
+        if (now >= _nextRoundAt)
+        {
+            _nextRoundAt = now + _node.Watch.RoundMillis;
+            _writer?.SyncIfChanged(inAnyCase: true);
+            Wake();
+        }
+
+        // Databases of the configuration are few, and their applications may take the path from the log.
+        if (Id.Length > 0 && _writer is not { IsPathKnown: true }) return _nextRoundAt;
+        if (now >= _nextLookAt)
+        {
+            _nextLookAt = now + (long)_database.Settings.SyncInterval.TotalMilliseconds;
+            _writer?.SyncIfChanged(inAnyCase: false);
+        }
+
+        return Math.Min(_nextLookAt, _nextRoundAt);
     }
 
     public async ValueTask DisposeAsync()

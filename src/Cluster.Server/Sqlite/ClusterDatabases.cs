@@ -34,6 +34,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>From then on, a database without a transaction is a new one, and has nothing to rebuild.</summary>
     private volatile bool _wasWhole;
 
+    /// <summary>A catalog was read since the folders were last compared with the catalogs.</summary>
+    private bool _mayHaveDeletedFolders;
     private Task? _watching;
     private Task _closing = Task.CompletedTask;
 
@@ -142,15 +144,27 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>Blocks. On Windows it fails while an application has a file open.</summary>
     public void RemoveDeletedFolders()
     {
-        foreach (var (name, id) in _root.ListCreated())
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                int shard = ShardAt(PageLogName.SlotOf(name));
-                if (!_closing.IsCompleted || !_catalogs.TryGetValue(shard, out var catalog) || catalog.IdOf(name) == id) continue;
-            }
+            if (!_mayHaveDeletedFolders || !_closing.IsCompleted) return;
+            _mayHaveDeletedFolders = false;
+        }
 
-            _root.Delete(name, id);
+        try
+        {
+            foreach (var (name, id) in _root.ListCreated())
+                if (IsDeleted(name, id)) _root.Delete(name, id);
+        }
+        catch
+        {
+            lock (_gate) _mayHaveDeletedFolders = true;
+            throw;
+        }
+
+        bool IsDeleted(string name, string id)
+        {
+            int slot = PageLogName.SlotOf(name);
+            lock (_gate) return _closing.IsCompleted && _catalogs.TryGetValue(ShardAt(slot), out var catalog) && catalog.IdOf(name) != id;
         }
     }
 
@@ -202,6 +216,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
         if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
         _catalogs[shard] = state;
+        _mayHaveDeletedFolders = true;
         var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
         foreach (var deleted in gone) deleted.IsKept = false;
         if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));

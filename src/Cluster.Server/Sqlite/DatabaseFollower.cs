@@ -42,13 +42,21 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         ? $"an update of {path} is slow or waits for a reader's transaction to end"
         : null;
 
+    /// <summary>The position is reset before the history changes, so it is read after that. Any thread.</summary>
+    public bool Has(PageLogHead head) => head.Position > 0 && Volatile.Read(ref _clearedIn) == head.ClearedIn && Position >= head.Position;
+
     public void Follow(PageLogHead head, CancellationToken cancellation)
     {
         // After a restart the shard's local replica may be behind what the file has shown already.
         _firstRevision ??= database.Log.ReadHeadAsync(cancellation).Await().Revision;
         if (head.Revision < _firstRevision) return;
         if (_copy is { IsDetached: true }) Dispose();
-        if (_copy is null || head.ClearedIn > _clearedIn) (Position, _clearedIn) = (0, head.ClearedIn);
+        if (_copy is null || head.ClearedIn > _clearedIn)
+        {
+            Position = 0;
+            Volatile.Write(ref _clearedIn, head.ClearedIn);
+        }
+
         if (head.Position > Position) Update(head, cancellation);
         HasCaughtUp = true;
     }

@@ -15,6 +15,11 @@ internal sealed class DatabaseWatch
     private volatile Entry[] _entries = [];
     private bool _isRunning;
 
+    /// <summary>
+    /// No event tells of a file that was deleted or overwritten, so each database looks this often. That is one look a second at most.
+    /// </summary>
+    public long RoundMillis => Math.Max(60, _entries.Length) * 1000L;
+
     public void Add(ClusterDatabase database)
     {
         lock (_gate)
@@ -28,6 +33,12 @@ internal sealed class DatabaseWatch
     public void Remove(ClusterDatabase database)
     {
         lock (_gate) _entries = Array.FindAll(_entries, entry => entry.Database != database);
+    }
+
+    /// <summary>A database's files are due earlier than it has said.</summary>
+    public void LookAgain()
+    {
+        lock (_gate) _entries = [.. _entries];
     }
 
     private void Run()
@@ -64,8 +75,6 @@ internal sealed class DatabaseWatch
 
         /// <summary>The shard and its LSN from before the last read.</summary>
         public (int, long)? ReadAt { get; set; }
-
-        public long NextLookAt { get; set; }
     }
 
     private sealed class ShardWatch(ShardCell cell, Entry[] members)
@@ -110,11 +119,7 @@ internal sealed class DatabaseWatch
         private void LookAtFiles(long now)
         {
             _nextLookAt = long.MaxValue;
-            foreach (var entry in members)
-            {
-                if (now >= entry.NextLookAt) entry.NextLookAt = now + entry.Database.LookAtFiles(now);
-                _nextLookAt = Math.Min(_nextLookAt, entry.NextLookAt);
-            }
+            foreach (var entry in members) _nextLookAt = Math.Min(_nextLookAt, entry.Database.LookAtFiles(now));
         }
 
         private async Task ReadAsync(long lsn, long now)

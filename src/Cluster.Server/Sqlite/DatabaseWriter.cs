@@ -85,6 +85,9 @@ internal sealed class DatabaseWriter : IDisposable
 
     public bool IsEnding => _isFinishing || _lifetime.IsCancellationRequested;
 
+    /// <summary>An application may have opened the file.</summary>
+    public bool IsPathKnown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public Task Ended => _ended.Task;
 
     /// <summary>Once it has ended: the file is sealed and holds no transaction that the log lacks.</summary>

@@ -84,6 +84,15 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         await ReplyAsync(StatusOf(database)).ConfigureAwait(false);
     }
 
+    /// <summary>A commit is acknowledged only once the log has it, and this read of the head sees all that the log had before.</summary>
+    public async Task CheckReplicaAsync()
+    {
+        var database = await FindAsync(confirm: false).ConfigureAwait(false);
+        var head = await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false);
+        string answer = database.ReplicaHas(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}\n" : "behind\n";
+        await context.ReplyAsync(Status200OK, answer).ConfigureAwait(false);
+    }
+
     public async Task SyncAsync()
     {
         var database = await FindAsync(confirm: false).ConfigureAwait(false);
@@ -175,10 +184,12 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     private DatabaseDocument StatusOf(ClusterDatabase database)
     {
         var writer = database.Writer is { IsEnding: false } open ? open : null;
+        var told = context.Query("path") == "false" ? null : writer;
+        if (told is not null) database.WatchFileOf(told);
         var head = database.Head;
         var holder = self.Topology.Current.Find(head.Holder);
         return new(
-            database.Name, database.Shard, writer is null ? "replica" : "writer", writer?.Path, writer?.Lease, holder?.Name, holder?.Http,
+            database.Name, database.Shard, writer is null ? "replica" : "writer", told?.Path, told?.Lease, holder?.Name, holder?.Http,
             head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
             database.Id, database.ReplicaToken, database.ReplicaOpening);
     }

@@ -75,16 +75,19 @@ internal sealed unsafe class SqliteConnection : IDisposable
     }
 
     /// <summary>Switches the database to WAL mode. Closing the connection leaves the WAL as it is.</summary>
-    public static SqliteConnection OpenWal(string path, TimeSpan busyTimeout, bool hasMutex = true)
+    /// <param name="runsQueries">Otherwise it only takes locks and makes checkpoints, and keeps neither a schema nor caches.</param>
+    public static SqliteConnection OpenWal(string path, TimeSpan busyTimeout, bool hasMutex = true, bool runsQueries = false)
     {
         var connection = Open(path, busyTimeout, hasMutex: hasMutex);
         try
         {
+            if (!runsQueries) raw.sqlite3_db_config(connection._handle, raw.SQLITE_DBCONFIG_LOOKASIDE, IntPtr.Zero, 0, 0);
             raw.sqlite3_db_config(connection._handle, raw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, out _);
             if (connection.Execute("PRAGMA journal_mode=wal") != "wal") throw new IOException($"{path} cannot be switched to WAL mode");
 
             // The first read opens the WAL and its index.
             connection.Execute("PRAGMA schema_version");
+            if (!runsQueries) connection.Shrink();
             return connection;
         }
         catch
@@ -136,6 +139,12 @@ internal sealed unsafe class SqliteConnection : IDisposable
     }
 
     public void Dispose() => _handle.Dispose();
+
+    /// <summary>From three pages on, a cache would allocate twenty at once.</summary>
+    private void Shrink()
+    {
+        foreach (string pragma in (string[])["cache_size=2", "writable_schema=RESET", "shrink_memory"]) Execute("PRAGMA " + pragma);
+    }
 
     private bool Run(string sql, out string? value)
     {

@@ -44,6 +44,7 @@ call("advanceSlot", through=1)
 call("setSlotLimits", maxBytes=1 << 30)
 call("listSlots")
 call("listSlots", view="history")
+call("checkReplica")
 call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
 call("runSql", {"requests": [{"type": "close"}]})

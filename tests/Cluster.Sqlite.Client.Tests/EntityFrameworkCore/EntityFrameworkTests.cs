@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Design;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Scaffolding;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -36,6 +37,38 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
         using var file = new Library(new DbContextOptionsBuilder().UseSqlite("Data Source=:memory:"));
         using var cluster = Library.At(_database + ";Local Reads=false");
         Assert.Equal(Answers(file), Answers(cluster));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_context_from_a_pool_has_no_temporary_tables_and_has_its_integrity_checks(bool isAsync)
+    {
+        var pool = new PooledDbContextFactory<DbContext>(
+            new DbContextOptionsBuilder<DbContext>().UseClusterSqlite(_database + ";Create=true").Options);
+        var first = pool.CreateDbContext();
+        first.Database.ExecuteSqlRaw("CREATE TEMP TABLE t(v); PRAGMA foreign_keys = OFF");
+        if (isAsync) await first.DisposeAsync();
+        else first.Dispose();
+
+        using var next = pool.CreateDbContext();
+        Assert.Same(first, next);
+        const string sql = "SELECT count(*) FROM sqlite_temp_master UNION ALL SELECT * FROM pragma_foreign_keys";
+        Assert.Equal([0, 1], next.Database.SqlQueryRaw<int>(sql));
+    }
+
+    [Fact]
+    public async Task CanConnect_does_not_wait_for_a_node_to_listen()
+    {
+        using var db = Library.At(_database + ";Default Timeout=0");
+        Assert.False(db.Database.CanConnect());
+        db.Database.EnsureCreated();
+        Assert.True(await db.Database.CanConnectAsync());
+
+        _relay.Dispose();
+        using var unreachable = Library.At(_database + _relay.Setting + ";Default Timeout=0");
+        Assert.False(await unreachable.Database.CanConnectAsync().WaitAsync(TestNode.Patience));
+        Assert.False(unreachable.Database.CanConnect());
     }
 
     [Fact]

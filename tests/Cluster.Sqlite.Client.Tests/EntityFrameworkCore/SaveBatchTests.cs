@@ -11,12 +11,12 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
     private readonly Relay _relay = new(node.Address);
 
     [Theory]
-    [InlineData("", 4)]
+    [InlineData("", 3)]
     [InlineData("in a transaction", 4)]
-    [InlineData("with MaxBatchSize", 6)]
+    [InlineData("with MaxBatchSize", 5)]
     [InlineData("with an interceptor", 53)]
-    [InlineData("with large rows", 5)]
-    public async Task A_save_takes_one_request_for_each_level_and_two_more(string how, int requests)
+    [InlineData("with large rows", 4)]
+    public async Task A_save_takes_one_request_for_each_level_and_at_most_two_more(string how, int requests)
     {
         var options = new DbContextOptionsBuilder()
             .UseClusterSqlite(_database + _relay.Setting, how == "with MaxBatchSize" ? sqlite => sqlite.MaxBatchSize(20) : null);
@@ -73,6 +73,31 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
         foreach (var word in words) word.Text = new('x', word.Id);
         _ = isAsync ? await db.SaveChangesAsync() : db.SaveChanges();
         Assert.Equal([0, 2, 3, 4], words.Select(word => word.Length));
+    }
+
+    [Fact]
+    public async Task A_save_that_gets_no_lock_fails_as_on_a_file_and_can_be_repeated()
+    {
+        using var holder = At(_database);
+        holder.Database.EnsureCreated();
+        using var db = At(_database + ";Default Timeout=1");
+        db.Add(new Order { Lines = [new()] });
+        using (holder.Database.BeginTransaction())
+            Assert.Equal(5, (await Assert.ThrowsAsync<ClusterSqliteException>(() => db.SaveChangesAsync())).SqliteErrorCode);
+        db.Database.SetCommandTimeout(TestNode.Patience);
+        Assert.Equal((2, 1), (db.SaveChanges(), holder.Lines.Count()));
+    }
+
+    [Fact]
+    public void A_failure_in_the_first_batch_blames_its_row_and_undoes_the_others()
+    {
+        using var db = At(_database);
+        db.Database.EnsureCreated();
+        var order = db.Add(new Order()).Entity;
+        db.SaveChanges();
+        order.Lines.AddRange([new(), new() { Product = "" }, new()]);
+        Assert.Same(order.Lines[1], Assert.Single(Assert.Throws<DbUpdateException>(() => db.SaveChanges()).Entries).Entity);
+        Assert.Empty(db.Lines.AsNoTracking());
     }
 
     public void Dispose() => _relay.Dispose();

@@ -104,7 +104,8 @@ internal static class ApiOperations
 
         "GET /api/sqlite" => new("listDatabases", "This node's SQLite databases", Of<DatabaseList>()),
         "GET /api/sqlite/{database}" => new(
-            "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it.")),
+            "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it."),
+            Flag("path", "With false, the reply lacks the writer's path and lease.")),
         "DELETE /api/sqlite/{database}" => new(
             "deleteDatabase", "Delete a database that no node lists", Of(Number("deletedBytes", "The size of its log.").Required()),
             Flag("force", "Also if a writer that crashed holds the lease.")),
@@ -119,6 +120,7 @@ internal static class ApiOperations
         "POST /api/sqlite/{database}/v2/pipeline" => new("runSql2", "Run a pipeline of Hrana 2", Json) { Request = Json },
         "POST /api/sqlite/{database}/v3/pipeline" => new("runSql", "Run a pipeline of Hrana 3", Json) { Request = Json },
         "POST /api/sqlite/{database}/v3/cursor" => new("runSqlCursor", "Run a batch of Hrana 3", Lines) { Request = Json },
+        "GET /api/sqlite/{database}/replica" => new("checkReplica", "Whether the replica file has every acknowledged commit", PlainText),
         "POST /api/sqlite/{database}/sync" => new(
             "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
             Text("lease", "The lease that came with the writer's path.").Required()),

@@ -28,7 +28,7 @@ internal sealed class SqlConnection : IDisposable
 
     public SqlConnection(string path, bool mayWrite, SqlLimits limits, SortedDictionary<string, long> settings)
     {
-        _connection = SqliteConnection.OpenWal(path, TimeSpan.FromSeconds(1), hasMutex: false);
+        _connection = SqliteConnection.OpenWal(path, TimeSpan.FromSeconds(1), hasMutex: false, runsQueries: true);
         _db = _connection.Handle;
         Snapshot = new(this, _db);
         try

@@ -134,6 +134,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
                 Finish(reply: default);
                 stream.Dispose();
                 results.Rows.Dispose();
+                if (run is { MayHaveCommitted: true }) _ = writer.SyncAsync(); // Nothing else may ask for one.
             }
 
             if (run is { MayHaveCommitted: true }) Interlocked.Decrement(ref _committing);

@@ -53,6 +53,9 @@ internal sealed class BucketLease : IDisposable
     /// <param name="sending">Called when all pages have been read, before the first leaves this node.</param>
     public void Commit(IEnumerable<ReplicationBatch> batches, Action sending) => Append(BucketLog.TransactionLevel, batches, sending);
 
+    /// <summary>A write may have changed nothing only because the copy is stale.</summary>
+    public void Confirm() => AwaitProgress(_writer.ConfirmAsync(isForWrite: true));
+
     /// <summary>Replaces the transactions by a snapshot, in the background, once they outweigh the last one.</summary>
     public void CompactIfDue(Bucket bucket)
     {

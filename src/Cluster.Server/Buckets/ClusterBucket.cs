@@ -147,6 +147,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
         if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
         if (_lease.Head is { Position: 0, ClearedIn: > 0 }) bucket.InheritedHorizon = _context.ReadHorizonAsync().Await();
         write(bucket);
+        if (!_hasAppended) _lease.Confirm();
         _lease.CompactIfDue(bucket);
     });
 

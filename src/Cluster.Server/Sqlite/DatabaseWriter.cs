@@ -94,9 +94,9 @@ internal sealed class DatabaseWriter : IDisposable
     public bool IsFullyReplicated { get; private set; }
 
     /// <inheritdoc cref="SyncRequests.RequestAsync"/>
-    public Task<long?> SyncAsync()
+    public Task<long?> SyncAsync(bool isForWrite = false)
     {
-        var request = _requests.RequestAsync();
+        var request = _requests.RequestAsync(isForWrite);
         _syncing.Wake();
         return request;
     }
@@ -187,7 +187,7 @@ internal sealed class DatabaseWriter : IDisposable
         _syncedCommits = Sql.States.Current.GetValueOrDefault();
         _shipper.Sync();
         if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
-        if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync().Await();
+        if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync(_requests.HasTakenWrite).Await();
         _requests.Answer(Head.Position);
     }
 

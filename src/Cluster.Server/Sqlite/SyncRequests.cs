@@ -9,17 +9,22 @@ internal sealed class SyncRequests
     private readonly object _gate = new();
     private readonly List<TaskCompletionSource<long?>> _taken = [];
     private TaskCompletionSource<long?>? _next;
+    private bool _nextHasWrite;
     private bool _isClosed;
 
     public bool HasTaken => _taken.Count > 0;
 
+    /// <summary>One of the taken requests is for a statement that writes.</summary>
+    public bool HasTakenWrite { get; private set; }
+
     /// <summary>The position that covers the caller's transactions; null if the lease ends first.</summary>
-    public Task<long?> RequestAsync()
+    public Task<long?> RequestAsync(bool isForWrite)
     {
         lock (_gate)
         {
             if (_isClosed) return Task.FromResult<long?>(null);
             Monitor.Pulse(_gate);
+            _nextHasWrite |= isForWrite;
             return (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
@@ -31,7 +36,8 @@ internal sealed class SyncRequests
         {
             if (_next is null) Monitor.Wait(_gate, timeout);
             if (_next is not null) _taken.Add(_next);
-            _next = null;
+            HasTakenWrite |= _nextHasWrite;
+            (_next, _nextHasWrite) = (null, false);
         }
     }
 
@@ -39,6 +45,7 @@ internal sealed class SyncRequests
     {
         foreach (var request in _taken) request.SetResult(position);
         _taken.Clear();
+        HasTakenWrite = false;
     }
 
     public void Close()

@@ -51,13 +51,17 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
     }
 
     /// <summary>Returns when a quorum has shown that the lease still held after this call began. It writes nothing.</summary>
-    public async Task ConfirmAsync()
+    /// <param name="isForWrite">
+    /// For a write that has changed nothing. Deleting a key that never exists keeps the shard's leader from relying on its clock (G16).
+    /// </param>
+    public async Task ConfirmAsync(bool isForWrite)
     {
+        List<KeyChange> changes = isForWrite ? [new(PageLogFormat.NoteKey(log.Name, 0), null)] : [];
         await _gate.WaitAsync(lifetime).ConfigureAwait(false);
         try
         {
             if (_ended) throw Lost();
-            await RepeatAsync(_head, []).ConfigureAwait(false);
+            await RepeatAsync(_head, changes).ConfigureAwait(false);
         }
         finally
         {

@@ -104,7 +104,7 @@ public sealed class PageLogWriter : IDisposable
     public Task TouchAsync() => _lease.CommitAsync((head, _) => head);
 
     /// <inheritdoc cref="PageLogLease.ConfirmAsync"/>
-    internal Task ConfirmAsync() => _lease.ConfirmAsync();
+    internal Task ConfirmAsync(bool isForWrite) => _lease.ConfirmAsync(isForWrite);
 
     /// <summary>Ends the lease, so that the next writer need not wait.</summary>
     public Task ReleaseAsync() => _lease.CommitAsync((head, _) => head with { Holder = Guid.Empty });

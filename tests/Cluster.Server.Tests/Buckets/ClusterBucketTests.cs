@@ -47,6 +47,19 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         Assert.Equal(("1 2", "1 2"), (await IdsAsync(a), await IdsAsync(b)));
     }
 
+    [Fact]
+    public async Task A_deposed_writer_does_not_report_that_a_delete_found_nothing()
+    {
+        await using ClusterBucket a = Node("a"), b = Node("b");
+        await InsertAsync(a, 1);
+        var stale = await HeadAsync();
+        await InsertAsync(b, 2);
+
+        var deletion = a.WriteAsync(stale, new(open => new("deleted", open.Delete(BucketQuery.ById(2)))));
+
+        Assert.Equal(PageLogProblem.LeaseLost, (await Assert.ThrowsAsync<PageLogException>(() => deletion)).Problem);
+    }
+
     [Theory]
     [InlineData(false, "1 3")]
     [InlineData(true, "1 2 3")]

@@ -19,6 +19,9 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     /// <summary>Runs before the result of a read is returned, with its bytes.</summary>
     public Func<int, Task>? OnRead { get; set; }
 
+    /// <summary>The exchanges that change nothing, and still reach the shard as writes.</summary>
+    public int WriteConfirmations { get; private set; }
+
     /// <summary>The bytes that each read has returned.</summary>
     public ConcurrentQueue<int> Reads { get; } = [];
 
@@ -36,7 +39,9 @@ internal sealed class ObservedKeys(ShardRouter router) : IShardKeys
     {
         _named.UnionWith(changes.Select(change => Convert.ToHexString(change.Key)));
         Task<WatchedValue> Send() => _shard.ExchangeAsync(guard, token, changes);
-        return (changes.Count > 0 ? OnWrite : OnConfirm) is { } intercept ? intercept(Send) : Send();
+        bool confirmsWrite = changes is [{ Value: null }];
+        WriteConfirmations += confirmsWrite ? 1 : 0;
+        return (changes.Count > 0 && !confirmsWrite ? OnWrite : OnConfirm) is { } intercept ? intercept(Send) : Send();
     }
 
     public async Task<int> CountStoredAsync() =>

@@ -109,7 +109,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
                 pipeline.Requests, outcomes, call.IsCursor, results);
             var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
-            long? txid = run.NeedsSync || run.MayHaveCommitted ? await SyncAsync(aborted).ConfigureAwait(false) : null;
+            bool needsSync = run.NeedsSync || run.MayHaveCommitted;
+            long? txid = needsSync ? await SyncAsync(run.MayHaveCommitted, aborted).ConfigureAwait(false) : null;
             if (reply is null || run.Session.Holds) reply = Reply(txid);
 
             // A client that has gone would never learn the baton, and its transaction would keep the write lock.
@@ -148,9 +149,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     }
 
     /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>
-    private async Task<long> SyncAsync(CancellationToken aborted)
+    private async Task<long> SyncAsync(bool isForWrite, CancellationToken aborted)
     {
-        var sync = writer.SyncAsync();
+        var sync = writer.SyncAsync(isForWrite);
         while (true)
         {
             long revision = writer.Head.Revision;

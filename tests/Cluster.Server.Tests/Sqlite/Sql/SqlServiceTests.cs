@@ -259,6 +259,17 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_statement_that_changes_nothing_is_confirmed_as_a_write_and_a_query_as_a_read()
+    {
+        await StartAsync(Patient);
+        int before = _keys.WriteConfirmations;
+        await RunAsync("SELECT count(*) FROM t");
+        Assert.Equal(before, _keys.WriteConfirmations);
+        await RunAsync("DELETE FROM t WHERE 0");
+        Assert.Equal(before + 1, _keys.WriteConfirmations);
+    }
+
+    [Fact]
     public async Task A_function_that_could_outlast_the_limit_is_refused()
     {
         const string text = "printf('%.9000000c', 'a')", part = "printf('%.900000cb', 'a')", pattern = "printf('%%%.40000cb', 'a')";

@@ -4,7 +4,7 @@ using static Cluster.Hosting.Tests.Releases.PackageFeed;
 
 namespace Cluster.Hosting.Tests.Releases;
 
-/// <summary>Builds projects that reference packages of two versions.</summary>
+/// <summary>Builds projects that reference the packages, in one version or in two.</summary>
 [Trait("Tier", "2")]
 public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 {
@@ -41,6 +41,28 @@ public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageF
         var (output, succeeded) = await feed.BuildAsync("apart");
 
         Assert.True(succeeded, output);
+    }
+
+    [Fact]
+    public async Task A_typed_call_on_a_bucket_gets_a_notice_that_fails_no_build()
+    {
+        feed.AddProject("typed", Package("Cluster.Buckets", New));
+        feed.AddSource("typed", """
+            using Cluster.Buckets;
+            record Order(int Id)
+            {
+                void Typed(Bucket bucket) => bucket.Insert(this);
+                object Remote(IBucket bucket) => bucket.GetAsync<Order>(1);
+                object Untyped(Bucket bucket) => (bucket.Insert("{}"), bucket.Get<MongoDB.Bson.BsonDocument>(1), bucket.Get<byte[]>(1));
+                object Current(DocumentStore store) => store.Collection<Order>().InsertAsync(this);
+            }
+            """);
+
+        var (output, succeeded) = await feed.BuildAsync("typed", "-v normal -warnaserror -p:TreatWarningsAsErrors=true");
+
+        Assert.True(succeeded, output);
+        var notices = Regex.Matches(output, @"Code\.cs\((\d+),.*info CLUSTER002: .*DocumentStore\.Collection<Order>");
+        Assert.Equal(["4", "5"], notices.Select(notice => notice.Groups[1].Value).Distinct().Order());
     }
 
     private static string Package(string name, string version) => $"<PackageReference Include='{name}' Version='{version}' />";

@@ -3,7 +3,7 @@ using System.Globalization;
 using Cluster.Buckets;
 using LiteDB;
 
-/// <summary>The same work in a store and in LiteDB. The two must return the same numbers.</summary>
+/// <summary>The same work in a store and in LiteDB, with a sync after each commit. The two must return the same numbers.</summary>
 internal static class Speed
 {
     private const int Batch = 1000, Users = 10_000;
@@ -19,6 +19,7 @@ internal static class Speed
         theirs.EnsureIndex(o => o.User);
         theirs.EnsureIndex(o => o.State);
         theirs.EnsureIndex(o => o.Created);
+        using var log = File.OpenHandle(Path.Combine(folder, "theirs-log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
 
         Console.WriteLine("| operation | µs | LiteDB | processor µs | LiteDB | bytes written | LiteDB |\n|---|---|---|---|---|---|---|");
         await CompareAsync("insert in batches of 1,000, for each document", documents / Batch, Batch,
@@ -27,7 +28,7 @@ internal static class Speed
                 await ours.InsertManyAsync(Orders(i * Batch, Batch));
                 return Batch;
             },
-            i => theirs.Insert(Orders(i * Batch, Batch)));
+            i => Synced(theirs.Insert(Orders(i * Batch, Batch))));
         await CompareAsync("get", 50_000, 1, async i => (await ours.GetAsync(IdOf(i)))!.User, i => theirs.FindById(IdOf(i)).User);
         await CompareAsync("the orders of one user", 5000, 1,
             async i => (await ours.Where(o => o.User == i).ToListAsync()).Count, i => theirs.Find(o => o.User == i).Count());
@@ -39,11 +40,44 @@ internal static class Speed
                 await ours.InsertManyAsync(Orders(documents + i, 1));
                 return 1;
             },
-            i => theirs.Insert(Orders(documents + i, 1)));
+            i => Synced(theirs.Insert(Orders(documents + i, 1))));
         await CompareAsync("delete the older half, for each document", 1, documents / 2,
-            _ => ours.Where(o => o.Id <= documents / 2).DeleteAllAsync(), _ => theirs.DeleteMany(o => o.Id <= documents / 2));
+            _ => ours.Where(o => o.Id <= documents / 2).DeleteAllAsync(), _ => Synced(theirs.DeleteMany(o => o.Id <= documents / 2)));
+
+        // LiteDB has written a commit to its log when it returns, but has no option to sync that.
+        long Synced(long result)
+        {
+            RandomAccess.FlushToDisk(log);
+            return result;
+        }
 
         int IdOf(int i) => 1 + (int)(i * 7919L % documents);
+    }
+
+    /// <summary>Shows how the bytes written depend on the index with random keys, and on the size of a batch.</summary>
+    public static async Task CountBytesAsync(string folder)
+    {
+        Console.WriteLine("| index with random keys | batch | bytes for each of 20,000 | of 200,000 |\n|---|---|---|---|");
+        foreach (var (hasRandomIndex, batch) in new[] { (true, Batch), (false, Batch), (true, 10 * Batch) })
+        {
+            double? few = await BytesAsync(20_000, hasRandomIndex, batch), many = await BytesAsync(200_000, hasRandomIndex, batch);
+            Console.WriteLine($"| {(hasRandomIndex ? "yes" : "no")} | {batch:N0} | {few:N0} | {many:N0} |");
+        }
+
+        async Task<double?> BytesAsync(int documents, bool hasRandomIndex, int batch)
+        {
+            long? before = WrittenBytes();
+            using (var store = DocumentStore.Open(Path.Combine(folder, $"{Guid.NewGuid()}")))
+            {
+                var orders = store.Collection<Order>();
+                if (hasRandomIndex) await orders.EnsureIndexAsync(o => o.User);
+                await orders.EnsureIndexAsync(o => o.State);
+                await orders.EnsureIndexAsync(o => o.Created);
+                for (int first = 0; first < documents; first += batch) await orders.InsertManyAsync(Orders(first, batch));
+            }
+
+            return (WrittenBytes() - before) / (double)documents; // with the last checkpoint
+        }
     }
 
     private static IEnumerable<Order> Orders(int first, int count) => Enumerable.Range(first, count).Select(i => new Order
